@@ -1,4 +1,4 @@
-import { TWO_HOLDERS } from './planned-mutation.ts';
+import { TWO_HOLDERS } from './properties.ts';
 
 /**
  * Faults that docs/safety.md assumes not to happen: each, made to happen, has to give two holders, or the assumption would

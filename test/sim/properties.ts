@@ -32,3 +32,6 @@ export const PROPERTIES = {
   'the watchdog kills a process that runs': 'the watchdog kills only a process that was frozen',
   'a fault of the program': 'no unexpected exception',
 };
+
+/** Two holders, or one whose lock is free to be taken. */
+export const TWO_HOLDERS = ['two claims overlap', 'a claim outlives its key'];

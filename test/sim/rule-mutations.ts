@@ -1,4 +1,4 @@
-import { TWO_HOLDERS } from './planned-mutation.ts';
+import { TWO_HOLDERS } from './properties.ts';
 
 const RENEWAL = 'src/lock/renewal.ts';
 

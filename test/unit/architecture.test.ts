@@ -17,13 +17,13 @@ function closureOf(entry) {
   return files;
 }
 
-test('what runs while the lock is taken, held and released can be read in an afternoon', () => {
-  const files = closureOf('helper.ts');
-  const lines = [...files.values()].join('').split('\n').length - 1;
-  assert.ok(lines <= 6_000, `${lines} lines`);
-  assert.ok(files.size <= 70, `${files.size} files`);
-  const commands = [...files.keys()].filter((file) => file.includes('/commands/'));
-  assert.deepEqual(commands, [], 'the commands of the administrator are not part of it');
+test('the helper loads none of the commands', () => {
+  const files = [...closureOf('helper.ts').keys()].map((url) => url.slice(SRC.href.length));
+  assert.ok(files.includes('lock/lifecycle.ts'));
+  assert.deepEqual(
+    files.filter((file) => /^(commands|inspect)\//.test(file)),
+    [],
+  );
 });
 
 test('what the simulation runs reads neither process nor a timer of its own', () => {

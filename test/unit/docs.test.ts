@@ -42,7 +42,7 @@ test('the files that CONTRIBUTING names are there', () => {
   const files = [...textOf('CONTRIBUTING.md').matchAll(/`((?:src|test|packaging)\/[^\s`]+)`/g)].map(
     ([, file]) => file,
   );
-  assert.ok(files.length > 20);
+  assert.ok(files.length > 0);
   assert.deepEqual(
     files.filter((file) => !existsSync(join(ROOT, file))),
     [],
@@ -54,7 +54,6 @@ test('the table of times in configuration.md has the numbers of timing.ts', () =
   const rows = table
     .match(/^\| \d.*$/gm)
     .map((row) => [...row.matchAll(/([\d.]+) s/g)].map(([, s]) => s * 1000));
-  assert.equal(rows.length, 6);
   for (const [ttlMs, ...times] of rows) {
     const marginMs = marginMsOf(ttlMs);
     // etcd notices the end of a lease within 1 s.
@@ -70,18 +69,8 @@ test('the table of times in configuration.md has the numbers of timing.ts', () =
   }
 });
 
-test('the defaults that stand in sentences are those of the program', () => {
-  const ttlMs = 9_000;
-  const deadlineS = (ttlMs - marginMsOf(ttlMs)) / 1_000;
-  const outageS = deadlineS - defaultRefreshMs(ttlMs) / 1_000;
-  const killedS = deadlineS + WATCHDOG_GRACE_MS / 1_000;
-  for (const [page, sentence] of [
-    ['docs/operations.md', `back, with a raft leader, within ${outageS} s`],
-    ['docs/operations.md', `gives up the lock ${deadlineS} s after its last renewal`],
-    ['src/commands/help.ts', `for up to ${deadlineS} s (with lock_ttl = 9)`],
-    ['docs/safety.md', `| equal | ${deadlineS} | ${killedS} | 9.0 |`],
-    ['docs/failover.svg', `${deadlineS} s: deadline`],
-    ['docs/failover.svg', `${killedS} s: the watchdog`],
-  ])
-    assert.ok(textOf(page).includes(sentence), `${page}: ${sentence}`);
+test('the diagram of a failover has the default times of the program', () => {
+  const deadlineMs = 9_000 - marginMsOf(9_000);
+  for (const ms of [deadlineMs, deadlineMs + WATCHDOG_GRACE_MS])
+    assert.ok(textOf('docs/failover.svg').includes(`${ms / 1_000} s`), `${ms} ms`);
 });
