@@ -6,7 +6,8 @@ export const ARROWS = {
   etcd: ['cluster', 'config', 'base'],
   lock: ['cluster', 'config', 'base'],
   process: ['lock', 'base'],
-  commands: ['lock', 'etcd', 'cluster', 'config', 'base'],
+  ctdb: ['process', 'config', 'base'],
+  commands: ['ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],
 };
 
 const arrows = Object.entries(ARROWS).map(([folder, targets]) => ({

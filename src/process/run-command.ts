@@ -5,8 +5,8 @@ import { errorText } from '../base/errors.ts';
 // Where Samba's and CTDB's programs are when PATH does not name the directory. ctdbd's PATH depends on what started it.
 const USUAL_DIRECTORIES = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 
-// A NetBIOS name has 15 characters, a PNN five digits. A longer output comes from another program.
-const MOST_OUTPUT_BYTES = 4_096;
+// The longest output is the table of nodes of CTDB, with up to 70 bytes a node.
+const MOST_OUTPUT_BYTES = 65_536;
 
 /**
  * timeout(1) of coreutils. It finds the program in PATH, so a directory that hangs does not stop this process. It ends the

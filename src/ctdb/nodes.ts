@@ -1,0 +1,52 @@
+/** The nodes of the cluster. CTDB leaves out entries that were deleted from the nodes file, so PNNs can have gaps. */
+import type { RunCommand } from '../base/command.ts';
+import { rowsOf, runCtdb } from './tool.ts';
+
+export interface CtdbNode {
+  readonly pnn: number;
+  readonly address: string;
+}
+
+/** A node as the local ctdbd sees it. */
+export interface NodeStatus extends CtdbNode {
+  readonly isThisNode: boolean;
+  /** CTDB has given the node up, or has not reached it yet. */
+  readonly isDisconnected: boolean;
+  readonly isBanned: boolean;
+  readonly isStopped: boolean;
+  readonly isDisabled: boolean;
+  readonly isUnhealthy: boolean;
+  /** Disconnected, banned or stopped: the node takes no part in a recovery. */
+  readonly isInactive: boolean;
+}
+
+/**
+ * The configured nodes, from the nodes file or from `nodes list` (Samba 4.21). Needs no ctdbd.
+ * @returns undefined when the tool gave no answer; empty when it is not installed or finds no list
+ */
+export async function listNodes(run: RunCommand, timeoutMs?: number): Promise<CtdbNode[] | undefined> {
+  const outcome = await runCtdb(run, ['-X', 'listnodes'], timeoutMs);
+  if (outcome.kind !== 'exited' && outcome.kind !== 'missing') return undefined;
+  return rowsOf(outcome).map(([pnn, address = '']) => ({ pnn: Number(pnn), address }));
+}
+
+/** The nodes of the running ctdbd, with their flags. Needs no leader. Undefined when ctdbd does not answer. */
+export async function readNodeStatus(run: RunCommand, timeoutMs?: number): Promise<NodeStatus[] | undefined> {
+  const [header = [], ...rows] = rowsOf(await runCtdb(run, ['-X', 'nodestatus', 'all'], timeoutMs));
+  if (rows.length === 0) return undefined;
+  return rows.map((row) => {
+    // The columns differ between releases of CTDB.
+    const cell = (column: string): string => row[header.indexOf(column)] ?? '';
+    return {
+      pnn: Number(cell('Node')),
+      address: cell('IP'),
+      isThisNode: cell('ThisNode') === 'Y',
+      isDisconnected: cell('Disconnected') === '1',
+      isBanned: cell('Banned') === '1',
+      isStopped: cell('Stopped') === '1',
+      isDisabled: cell('Disabled') === '1',
+      isUnhealthy: cell('Unhealthy') === '1',
+      isInactive: cell('Inactive') === '1',
+    };
+  });
+}
