@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { DROP_IN } from '../../src/ctdb/drop-in.ts';
 import type { Architecture } from './architecture.ts';
 import { manPage, PAGES } from './man-pages.ts';
 import { CONFIG, HELPER, NAME, PACKAGING, ROOT, type Provenance } from './project.ts';
@@ -75,6 +76,7 @@ export function layOut(root: string, architecture: Architecture, from: Provenanc
   });
   for (const document of DOCUMENTS) put(root, `${DOC}/${document}`, documentText(document));
   put(root, EVENT_SCRIPT, readFileSync(join(PACKAGING, 'events', basename(EVENT_SCRIPT))), 0o755);
+  put(root, DROP_IN.shippedPath, readFileSync(join(PACKAGING, 'systemd', basename(DROP_IN.shippedPath))));
   for (const name of readdirSync(EXAMPLES))
     put(root, `${DOC}/examples/${name}`, readFileSync(join(EXAMPLES, name)));
   mkdirSync(join(root, dirname(COMMAND)), { recursive: true });
