@@ -11,6 +11,7 @@ import { loadConfig } from './config/loader.ts';
 import { closeInheritedDescriptors } from './process/descriptors.ts';
 import type { CommandRuntime } from './commands/commands.ts';
 import { ConfigError, describeFault, SetupError, systemReason, UsageError } from './base/errors.ts';
+import { diagnosticText } from './base/diagnostic.ts';
 import type { Log } from './base/log.ts';
 import { writeText } from './base/write-text.ts';
 import { helpCtdb } from './helper.ts';
@@ -100,7 +101,7 @@ async function explain(error: unknown, log: Log, wantsPlugin: boolean): Promise<
     for (const line of helpText().trimEnd().split('\n').slice(0, 2)) log.error('cli-usage', line);
     return EXIT.usage;
   }
-  if (error instanceof ConfigError || error instanceof SetupError) log.error(error.id, error.message);
+  if (error instanceof ConfigError || error instanceof SetupError) log.error(error.id, diagnosticText(error));
   else log.error('internal', `Internal error, please report it: ${describeFault(error)}`);
   return EXIT.failed;
 }

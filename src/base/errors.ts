@@ -1,26 +1,29 @@
-/** A problem that docs/failure-guide.md explains. */
-abstract class KnownError extends Error {
-  /** The entry for the message there. */
-  readonly id: string;
+import type { Diagnostic } from './diagnostic.ts';
 
-  constructor(id: string, message: string, options?: ErrorOptions) {
-    super(message, options);
+/** A diagnostic that is thrown. Any other exception is a bug of this program. */
+export class DiagnosticError extends Error implements Diagnostic {
+  readonly id: string;
+  readonly remedy: string | undefined;
+
+  constructor(id: string, message: string, remedy?: string) {
+    super(message);
     this.id = id;
+    this.remedy = remedy;
   }
 }
 
 /** A mistake in the configuration. The message names the file, the line, the key, the value and what was expected. */
-export class ConfigError extends KnownError {
+export class ConfigError extends DiagnosticError {
   override readonly name = 'ConfigError';
 }
 
 /** A mistake on the command line. The program prints the usage text and exits with status 2. */
-export class UsageError extends KnownError {
+export class UsageError extends DiagnosticError {
   override readonly name = 'UsageError';
 }
 
-/** The lock cannot be taken for a reason outside etcd, such as a missing lock name. The message names the remedy. */
-export class SetupError extends KnownError {
+/** The lock cannot be taken for a reason outside etcd, such as a missing lock name. */
+export class SetupError extends DiagnosticError {
   override readonly name = 'SetupError';
 }
 
@@ -58,17 +61,15 @@ export type EtcdErrorKind = keyof typeof ENTRY_OF;
  * One failed call to one endpoint. `message` says what happened, without the endpoint. `remedy`, if set, says what to
  * do.
  */
-export class EtcdError extends KnownError {
+export class EtcdError extends DiagnosticError {
   override readonly name = 'EtcdError';
   readonly kind: EtcdErrorKind;
   readonly endpoint: string;
-  readonly remedy: string | undefined;
 
   constructor(kind: EtcdErrorKind, endpoint: string, message: string, remedy?: string, id = ENTRY_OF[kind]) {
-    super(id, message);
+    super(id, message, remedy);
     this.kind = kind;
     this.endpoint = endpoint;
-    this.remedy = remedy;
   }
 }
 

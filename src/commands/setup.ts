@@ -2,6 +2,7 @@ import type { CommandContext } from './context.ts';
 import type { Config, Endpoint } from '../config/config.ts';
 import { type ConfigChoice, loadConfig } from '../config/loader.ts';
 import { ConfigError, EtcdError, etcdErrorText, SetupError } from '../base/errors.ts';
+import { diagnosticLine } from '../base/diagnostic.ts';
 import type { Notice } from '../base/log.ts';
 import type { AdminMember } from '../etcd/admin.ts';
 import { makeAdminMembers } from '../etcd/admin-client.ts';
@@ -69,6 +70,6 @@ export async function findLock(
 
 /** The line for an expected failure, with its identifier; undefined for a fault of the program. */
 export function expectedFailure(error: unknown): string | undefined {
-  if (error instanceof ConfigError || error instanceof SetupError) return `${error.message} [${error.id}]`;
+  if (error instanceof ConfigError || error instanceof SetupError) return diagnosticLine(error);
   return error instanceof EtcdError ? `${etcdErrorText(error)} [${error.id}]` : undefined;
 }

@@ -30,7 +30,7 @@ async function endpointsAt(name: string, secure: boolean, resolve: ResolveSrv): 
     const code = (error as NodeJS.ErrnoException).code ?? '';
     if (code === 'ENOTFOUND' || code === 'ENODATA') return [];
     const text = `Cannot find etcd: no answer from DNS about the SRV records of ${name} (${code}); check DNS, or set hosts instead of srv_domain`;
-    throw new SetupError('srv-dns', text, { cause: error });
+    throw new SetupError('srv-dns', text);
   }
 }
 
