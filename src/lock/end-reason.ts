@@ -4,6 +4,8 @@ export type EndReason =
   | { readonly kind: 'terminated' }
   /** The parent process has ended. */
   | { readonly kind: 'parentGone' }
+  /** The ctdbd of this node does not answer. */
+  | { readonly kind: 'ctdbdHangs'; readonly silentMs: number }
   /** The lock's key is gone, or belongs to another holder. */
   | { readonly kind: 'keyLost'; readonly how: string }
   /**

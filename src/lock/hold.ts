@@ -13,6 +13,8 @@ export interface HoldTools extends RenewalTools {
   readonly terminated: AbortSignal;
   /** Created before the lease was asked for. */
   readonly wallClockWatch: WallClockWatch;
+  /** Resolves with the milliseconds for which ctdbd has been silent (`ctdb/liveness.ts`). Only when CTDB started us. */
+  readonly untilCtdbdHangs?: ((signal: AbortSignal) => Promise<number>) | undefined;
 }
 
 /** Resolves with a reason to stop holding. After `signal` is aborted it stops, and its result is not used. */
@@ -29,7 +31,7 @@ export async function hold(
   provenAtMs: number,
   tools: HoldTools,
 ): Promise<EndReason> {
-  const { clock, timing, terminated, parent, log } = tools;
+  const { clock, timing, terminated, parent, log, untilCtdbdHangs } = tools;
   const renewals = new RenewalLoop(held, deadline, provenAtMs, tools);
   const ended = new AbortController();
 
@@ -71,6 +73,8 @@ export async function hold(
     (signal) => renewals.run(signal),
     (signal) => watchOthers(held, tools, signal),
   ];
+  if (untilCtdbdHangs !== undefined)
+    watchers.push(async (signal) => ({ kind: 'ctdbdHangs', silentMs: await untilCtdbdHangs(signal) }));
   try {
     return await Promise.race(watchers.map((watcher) => watcher(ended.signal)));
   } finally {

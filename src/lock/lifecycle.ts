@@ -148,6 +148,14 @@ async function endHolding(
       log.info('info-released', reason.kind === 'terminated' ? said : `${said}: the parent process is gone`);
       return EXIT.released;
     }
+    case 'ctdbdHangs':
+      answerPipe.close();
+      log.error(
+        'lost-ctdbd',
+        `Lock lost - ctdbd on this node has not answered for ${reason.silentMs / 1_000} s, so the lock is released for the other nodes; restart CTDB here`,
+      );
+      await release.run();
+      return EXIT.lost;
     case 'keyLost':
       answerPipe.close();
       log.error('lost-key', `Lock lost - ${reason.how}`);

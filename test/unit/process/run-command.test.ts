@@ -108,7 +108,7 @@ test('a command that a signal ends is reported so', async () => {
   assert.deepEqual(await run('suicide'), { kind: 'killed', signal: 'SIGKILL' });
 });
 
-test('of a flood of output only the first 4 KiB are kept', async () => {
+test('of a flood of output only the first 64 KiB are kept', async () => {
   script('flood', 'head -c 10000000 /dev/zero | tr "\\0" x');
   const outcome = await run('flood');
   assert.equal(stdoutOf(outcome).length, 65_536);
