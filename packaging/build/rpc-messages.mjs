@@ -87,6 +87,8 @@ export async function rpcMessages() {
 export const staticMessages = {
   name: 'static-messages',
   setup(build) {
+    // src/etcd/rpc.ts finds rpc.proto by `import.meta`. A script has none, and needs no file.
+    build.initialOptions.define = { ...build.initialOptions.define, 'import.meta.dirname': '""' };
     build.onResolve({ filter: /^@grpc\/proto-loader$/ }, ({ path }) => ({ path, namespace: 'static' }));
     build.onLoad({ filter: /./, namespace: 'static' }, async () => ({
       contents: await rpcMessages(),

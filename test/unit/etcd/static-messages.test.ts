@@ -1,5 +1,6 @@
 // The static code of etcd's messages in the binary, beside what @grpc/proto-loader makes of the same file.
 import assert from 'node:assert/strict';
+import { globSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -7,7 +8,6 @@ import { loadSync } from '@grpc/proto-loader';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { rpcMessages } from '../../../packaging/build/rpc-messages.mjs';
-import * as called from '../../../src/etcd/rpc.ts';
 
 const PROTO_FILE = fileURLToPath(new URL('../../../node_modules/etcd3/proto/rpc.proto', import.meta.url));
 const OPTIONS = { keepCase: true, longs: String, enums: String, defaults: true, oneofs: true };
@@ -73,8 +73,15 @@ for (const [service, methods] of Object.entries(built)) {
 }
 
 test('the binary has the methods that the program calls', () => {
-  const paths = (methods) => methods.map(({ path }) => path).sort();
-  assert.deepEqual(paths(Object.values(built).flatMap(Object.values)), paths(Object.values(called)));
+  const source = globSync(`${import.meta.dirname}/../../../src/etcd/*.ts`)
+    .map((file) => readFileSync(file))
+    .join('');
+  const calls = source.matchAll(/\b(?:kv|lease|watch|auth|cluster|maintenance)\.(\w+)\(/g);
+  const methods = Object.values(built).flatMap(Object.values);
+  assert.deepEqual(
+    new Set(methods.map(({ originalName }) => originalName)),
+    new Set(calls.map(([, name]) => name)),
+  );
 });
 
 test('the quota in the status of etcd 3.6 is read', () => {
