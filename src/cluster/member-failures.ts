@@ -2,21 +2,21 @@ import { EtcdError, type EtcdErrorKind } from '../base/errors.ts';
 import type { Obstacle } from './member.ts';
 
 /**
- * What the failure of one member means for the question: ask it again, ask only the other members, or end the question.
+ * What the failure of one member means for a hedged call: retry it, go on with the other members only, or fail the call.
  */
-export function meaningOf(kind: EtcdErrorKind): 'askAgain' | 'askOthers' | 'final' {
+export function meaningOf(kind: EtcdErrorKind): 'retry' | 'ruleOut' | 'final' {
   switch (kind) {
     case 'unavailable':
     case 'timeout':
     case 'noLeader':
     case 'unproven':
     case 'unknown':
-      return 'askAgain';
+      return 'retry';
     case 'tls':
     case 'wrongCluster':
     case 'notEtcd':
     case 'proxy':
-      return 'askOthers';
+      return 'ruleOut';
     case 'otherStore':
     case 'auth':
     case 'permission':

@@ -50,7 +50,7 @@ async function leaseTimeOf(
 ): Promise<LeaseTime | null> {
   if (leaseId === NO_LEASE) return null;
   try {
-    const time = await members.ask((member, call) => member.timeToLive(leaseId, call), byMs);
+    const time = await members.call((member, call) => member.timeToLive(leaseId, call), byMs);
     return time.remainingMs < 0 || time.remainingMs > LONGEST_TTL_MS ? null : time;
   } catch (error) {
     // A user who may read the directory may still not be allowed to read leases. The rest is then shown without them.
@@ -68,7 +68,7 @@ export async function viewLock(
   members: Members<AdminMember>,
   byMs: number,
 ): Promise<LockView> {
-  const { header, keys } = await members.ask((member, call) => member.readDirectory(directory, call), byMs);
+  const { header, keys } = await members.call((member, call) => member.readDirectory(directory, call), byMs);
   const contenders = await Promise.all(
     keys.map(async (found): Promise<Contender> => ({
       key: found.key,

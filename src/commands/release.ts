@@ -48,7 +48,7 @@ export async function commandRelease(args: CommandArgs, context: CommandContext)
       }
     }
     const byMs = clock.now() + ASK_LIMIT_MS;
-    const answer = await members.ask(
+    const answer = await members.call(
       (member, call) => member.deleteExactly(holder, call),
       byMs,
       context.interrupted,

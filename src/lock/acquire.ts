@@ -57,7 +57,7 @@ export async function acquire(
   let session: LeaseSession | undefined;
   let looking: ReturnType<NonNullable<AcquireTools['findV2Holder']>> | undefined;
   for (;;) {
-    const seen = await members.ask((member, call) => member.readOldest(directory, call), byMs, signal);
+    const seen = await members.call((member, call) => member.readOldest(directory, call), byMs, signal);
     let holder = seen.oldest;
     // Its own key is there when a slow member carried out an earlier try, while another holder was waited for.
     if (holder === null || holder.leaseId === session?.leaseId) {
@@ -109,7 +109,7 @@ async function renewFirst(
   signal: AbortSignal,
 ): Promise<number> {
   let taken: LogProof | undefined = proof; // good for one try
-  const renewal = await members.ask(
+  const renewal = await members.call(
     (member, call) => {
       const first = taken;
       taken = undefined;

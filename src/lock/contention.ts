@@ -142,7 +142,7 @@ class HolderWait {
     const { members, clock } = this.#tools;
     const { found, byMs, signal } = this.#encounter;
     try {
-      await members.ask((member, call) => member.revoke(found.leaseId, call), byMs, signal);
+      await members.call((member, call) => member.revoke(found.leaseId, call), byMs, signal);
     } catch (error) {
       // Not found: the lease has ended meanwhile, or another contender on this host was quicker.
       if (!(error instanceof EtcdError && error.kind === 'leaseNotFound')) throw error;
@@ -181,7 +181,7 @@ class HolderWait {
 
   async #isThere(): Promise<boolean> {
     const { found, directory, signal } = this.#encounter;
-    const { oldest } = await this.#tools.members.ask(
+    const { oldest } = await this.#tools.members.call(
       (member, call) => member.readOldest(directory, call),
       this.#giveUpMs,
       signal,
@@ -191,7 +191,7 @@ class HolderWait {
 
   #timeLeft(): Promise<TimeToLiveAnswer> {
     const { found, signal } = this.#encounter;
-    return this.#tools.members.ask(
+    return this.#tools.members.call(
       (member, call) => member.timeToLive(found.leaseId, call),
       this.#giveUpMs,
       signal,

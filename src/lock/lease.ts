@@ -84,7 +84,7 @@ export class LeaseSession {
         this.#openGrants.delete(grant);
       }
     };
-    const ttlMs = await this.#members.ask(grantOn, byMs, signal, 'await');
+    const ttlMs = await this.#members.call(grantOn, byMs, signal, 'await');
     // Set before the first send, and there was one, because there is an answer.
     const sentAtMs = this.#firstSentAtMs ?? -Infinity;
     if (this.#isRevoked) throw new Error(`Lease ${this.leaseId} was revoked before its grant was answered`);
@@ -122,7 +122,7 @@ export class LeaseSession {
   /** Resolves true when one member has revoked the lease, or does not know it. Never rejects. */
   async #revokeOnce(byMs: number, signal: AbortSignal): Promise<boolean> {
     try {
-      await this.#members.ask((member, call) => member.revoke(this.leaseId, call), byMs, signal);
+      await this.#members.call((member, call) => member.revoke(this.leaseId, call), byMs, signal);
       return true;
     } catch (error) {
       return error instanceof EtcdError && error.kind === 'leaseNotFound';
@@ -135,7 +135,7 @@ export class LeaseSession {
     if (taken === undefined) return;
     const { key, createRevision } = taken;
     await this.#members
-      .ask((member, call) => member.deleteKey(key, createRevision, call), byMs, signal)
+      .call((member, call) => member.deleteKey(key, createRevision, call), byMs, signal)
       .catch(() => undefined);
   }
 

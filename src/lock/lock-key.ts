@@ -39,7 +39,7 @@ export async function tryLock(
   byMs: number,
   signal: AbortSignal,
 ): Promise<TryLock> {
-  const { member, sentAtMs, value, answer } = await members.ask(
+  const { member, sentAtMs, value, answer } = await members.call(
     async (member, call) => {
       const value = valueFor(member.endpoint);
       const sentAtMs = clock.now();

@@ -59,7 +59,7 @@ function ask(
   signal: AbortSignal,
 ): Promise<Header> {
   const { members, clock, timing } = tools;
-  return new Members([other], clock, timing).ask(
+  return new Members([other], clock, timing).call(
     (member, call) => compare(member, call, held, members),
     byMs,
     signal,
@@ -137,7 +137,7 @@ export async function requireOneStore(held: HeldKey, byMs: number, tools: Others
 /** How many members the cluster has; 0 when it does not say. */
 function countMembers(members: Members, byMs: number, signal?: AbortSignal): Promise<number> {
   return members
-    .ask((member, call) => member.listMembers(call), byMs, signal)
+    .call((member, call) => member.listMembers(call), byMs, signal)
     .then(
       (list) => list.members.length,
       () => 0, // not allowed to this user, for example

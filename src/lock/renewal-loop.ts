@@ -119,7 +119,7 @@ export class RenewalLoop {
     const { members, clock, timing } = this.#tools;
     const hasTimeForOne = clock.now() + timing.attemptMs <= this.#deadline.atMs;
     try {
-      return await members.ask(
+      return await members.call(
         async (member, call) => {
           try {
             return await renewOn(member, call, this.#held, clock);

@@ -268,9 +268,9 @@ export const MUTATIONS = [
   },
   {
     name: 'a contender that is not wanted any more goes on',
-    file: 'src/cluster/question.ts',
+    file: 'src/cluster/hedged-call.ts',
     find: `if (signal?.aborted === true) {`,
-    replace: `if (signal?.aborted === true && byMs < 0) {`,
+    replace: `if (signal?.aborted === true && deadlineMs < 0) {`,
     within: 20_000,
   },
   {
@@ -379,7 +379,7 @@ export const MUTATIONS = [
   // Members
   {
     name: 'the next member is asked only when the first has used up its time',
-    file: 'src/cluster/question.ts',
+    file: 'src/cluster/hedged-call.ts',
     find: `this.#hedgeAtMs = nowMs + timing.hedgeDelayMs;`,
     replace: `this.#hedgeAtMs = Infinity;`,
     within: 50_000,
@@ -399,9 +399,9 @@ export const MUTATIONS = [
     file: 'src/cluster/member-failures.ts',
     find: `    case 'unproven':
     case 'unknown':
-      return 'askAgain';`,
+      return 'retry';`,
     replace: `    case 'unknown':
-      return 'askAgain';
+      return 'retry';
     case 'unproven':
       return 'final';`,
     within: 50_000,

@@ -30,7 +30,7 @@ const RENEWALS = 8;
 // In milliseconds, from its start until a helper has asked etcd. From then on, a take lasts as long as three renewals.
 const START_MS = 150;
 
-type Ask = Parameters<Members['ask']>[0];
+type Ask = Parameters<Members['call']>[0];
 
 /** The lock, and CTDB's leader while it was free; undefined when it is held. */
 export interface SettledView extends LockView {
@@ -115,7 +115,7 @@ export async function checkLock(
   const timing = timingOf(config);
   const each = makeMembers(config);
   const lock = new Members(each, clock, timing);
-  const step = (ask: Ask): Promise<unknown> => lock.ask(ask, clock.now() + STEP_LIMIT_MS);
+  const step = (ask: Ask): Promise<unknown> => lock.call(ask, clock.now() + STEP_LIMIT_MS);
   const leaseId = newLeaseId();
   const key = directory + leaseHex(leaseId);
   const answers = new Set(answering.map(({ endpoint }) => endpoint));
@@ -124,7 +124,7 @@ export async function checkLock(
     if (await checkProxies(asked, context, report)) return;
     await step((member, call) => unless('leaseExists', member.grant(leaseId, SCRATCH_TTL_MS, call)));
     try {
-      await admin.ask(
+      await admin.call(
         (member, call) => member.rehearse(directory, key, leaseId, call),
         clock.now() + STEP_LIMIT_MS,
       );

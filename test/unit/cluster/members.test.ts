@@ -17,7 +17,7 @@ function ask(withinMs = 10_000, signal, afterAbort, isChecking) {
   asked.members = new Members(isChecking === undefined ? fakes : fakes.slice(0, 1), clock, TIMING);
   let outcome = 'open';
   const question = (member, call) => member.keepAlive(LEASE, call);
-  asked.members.ask(question, clock.now() + withinMs, signal, afterAbort).then(
+  asked.members.call(question, clock.now() + withinMs, signal, afterAbort).then(
     ({ ttlMs }) => (outcome = ttlMs),
     (error) => (outcome = error instanceof EtcdError ? error : String(error)),
   );
@@ -205,7 +205,7 @@ void describe('a hedged question', () => {
   });
 
   void it('asks nobody when nobody wants to know to begin with', async () => {
-    for (const afterAbort of ['callBack', 'await']) {
+    for (const afterAbort of ['cancel', 'await']) {
       const asked = ask(10_000, AbortSignal.abort(), afterAbort);
       await settle();
       assert.deepEqual([kindOf(asked), counts(asked)], ['timeout', [0, 0, 0]]);

@@ -12,7 +12,7 @@ function view(leftS, value = '') {
     readDirectory: () => ({ header: { clusterId: '1', revision: 9n }, keys: [key] }),
     timeToLive: () => ({ remainingMs: leftS * 1_000, grantedTtlMs: 9_000 }),
   };
-  return viewLock(DIRECTORY, { ask: (question) => Promise.resolve(question(member)) }, 0);
+  return viewLock(DIRECTORY, { call: (question) => Promise.resolve(question(member)) }, 0);
 }
 
 /** Runs nothing: answers with what is listed for a command, and fails for every other one. */

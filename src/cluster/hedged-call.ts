@@ -3,14 +3,14 @@ import { EtcdError } from '../base/errors.ts';
 import type { AbortReason, CallOptions, Member } from './member.ts';
 import { asEtcdError, meaningOf, silence, summary } from './member-failures.ts';
 
-/** The part of a member that a question needs. */
-export type Askable = Pick<Member, 'endpoint' | 'close' | 'waitsFor'>;
+/** The part of a member that a call needs. */
+export type Callable = Pick<Member, 'endpoint' | 'close' | 'waitsFor'>;
 
-/** The durations of one question, in milliseconds, from the timing of the configuration. */
-export interface AskTiming {
-  /** Limit for one attempt on one member. */
+/** The durations of one call, in milliseconds, from the timing of the configuration. */
+export interface CallTiming {
+  /** Timeout of one attempt on one member. */
   readonly attemptMs: number;
-  /** Limit for one attempt in which the member checks a password; `attemptMs` when undefined. */
+  /** Timeout of one attempt in which the member checks a password; `attemptMs` when undefined. */
   readonly loginMs?: number;
   /** From the start of one attempt until the next member is asked as well. */
   readonly hedgeDelayMs: number;
@@ -18,42 +18,42 @@ export interface AskTiming {
   readonly retryDelayMs: number;
 }
 
-/** Asks one member. It can be called again, on the same or another member, whatever the result of earlier calls. */
-export type Ask<M extends Askable, T> = (member: M, call: CallOptions) => Promise<T>;
+/** Sends the request to one member. It can run again, on the same or another member, whatever the result of earlier calls. */
+export type Send<M extends Callable, T> = (member: M, call: CallOptions) => Promise<T>;
 
-/** What one question needs in addition to the members. */
-export interface QuestionOptions<M extends Askable> {
+/** What one call needs in addition to the members. */
+export interface HedgedCallOptions<M extends Callable> {
   readonly clock: Clock;
-  readonly timing: AskTiming;
-  /** When the question is given up, on the scale of `Clock.now()`. */
-  readonly byMs: number;
-  /** Aborted when the answer is no longer needed. */
+  readonly timing: CallTiming;
+  /** When the call is given up, on the scale of `Clock.now()`. */
+  readonly deadlineMs: number;
+  /** Aborted when the response is no longer needed. */
   readonly signal: AbortSignal | undefined;
   /**
-   * What happens to running attempts when `signal` is aborted. `callBack` gives them up. `await` waits for them,
-   * because their answers tell what must be undone. In both cases no new attempt begins.
+   * What happens to running attempts when `signal` is aborted. `cancel` gives them up. `await` waits for them,
+   * because their responses tell what must be undone. In both cases no new attempt begins.
    */
-  readonly afterAbort: 'callBack' | 'await';
-  /** Called with the member whose answer was taken. */
-  readonly onAnswer: (member: M) => void;
-  /** Called for each attempt that fails while the question is open. */
+  readonly afterAbort: 'cancel' | 'await';
+  /** Called with the member whose response was taken. */
+  readonly onResponse: (member: M) => void;
+  /** Called for each attempt that fails while the call is open. */
   readonly onFailure: (error: EtcdError) => void;
 }
 
-/** One call to one member. */
+/** One request to one member. */
 interface Attempt {
   readonly controller: AbortController;
   readonly startedAtMs: number;
   stopTimer: Disposer;
 }
 
-/** The state of one member within one question. */
+/** The state of one member within one call. */
 interface Candidate<M> {
   readonly member: M;
   tries: number;
   /** Not asked before this instant, on the scale of `Clock.now()`. */
   notBeforeMs: number;
-  /** True when the member can never answer this question: wrong certificate, wrong cluster, not etcd. */
+  /** True when the member can never serve this call: wrong certificate, wrong cluster, not etcd. */
   isRuledOut: boolean;
   attempt: Attempt | undefined;
   /** Of the last attempt that failed. */
@@ -61,25 +61,25 @@ interface Candidate<M> {
 }
 
 /**
- * One question to a cluster, from the first attempt to the answer.
+ * One call to a cluster, from the first attempt to the response.
  *
  * Members are asked in the order given. When a member has failed, or has not answered within the hedge delay, the next
- * one is asked as well, and so on round the list. The first good answer is taken. An attempt that reaches its time
+ * one is asked as well, and so on round the list. The first good response is taken. An attempt that reaches its time
  * limit is aborted with the reason `timeout`, which replaces its connection.
  */
-export class Question<M extends Askable, T> {
+export class HedgedCall<M extends Callable, T> {
   /**
-   * The answer. Rejects with an `EtcdError`: at once when the cluster as a whole refuses, or when no member can ever
-   * answer; at `byMs` with the last failure of each member; with kind `timeout` when the signal is aborted.
+   * The response. Rejects with an `EtcdError`: at once when the cluster as a whole refuses, or when no member can ever
+   * serve it; at `deadlineMs` with the last failure of each member; with kind `timeout` when the signal is aborted.
    */
-  readonly answer: Promise<T>;
-  readonly #ask: Ask<M, T>;
-  readonly #options: QuestionOptions<M>;
+  readonly response: Promise<T>;
+  readonly #send: Send<M, T>;
+  readonly #options: HedgedCallOptions<M>;
   readonly #candidates: readonly Candidate<M>[];
-  readonly #resolve: (answer: T) => void;
+  readonly #resolve: (response: T) => void;
   readonly #reject: (error: EtcdError) => void;
   readonly #onAbort = (): void => {
-    if (this.#options.afterAbort === 'callBack') this.#endUnwanted();
+    if (this.#options.afterAbort === 'cancel') this.#endUnwanted();
     else this.#step();
   };
   #isSettled = false;
@@ -87,12 +87,12 @@ export class Question<M extends Askable, T> {
   #hedgeAtMs = -Infinity;
   #stopTimer: Disposer = () => undefined;
 
-  constructor(members: readonly M[], ask: Ask<M, T>, options: QuestionOptions<M>) {
+  constructor(members: readonly M[], send: Send<M, T>, options: HedgedCallOptions<M>) {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
-    this.answer = promise;
+    this.response = promise;
     this.#resolve = resolve;
     this.#reject = reject;
-    this.#ask = ask;
+    this.#send = send;
     this.#options = options;
     this.#candidates = members.map((member) => ({
       member,
@@ -110,23 +110,23 @@ export class Question<M extends Askable, T> {
   #step(nowMs = this.#options.clock.now()): void {
     if (this.#isSettled) return;
     this.#stopTimer();
-    const { byMs, signal } = this.#options;
+    const { deadlineMs, signal } = this.#options;
     const possible = this.#candidates.filter((candidate) => !candidate.isRuledOut);
-    if (nowMs >= byMs || possible.length === 0) {
+    if (nowMs >= deadlineMs || possible.length === 0) {
       this.#fail(summary(this.#candidates.map((candidate) => this.#failureOf(candidate, nowMs))));
       return;
     }
     const idle = possible.filter((candidate) => candidate.attempt === undefined);
     const isBusy = idle.length < possible.length;
     if (signal?.aborted === true) {
-      if (isBusy) this.#wakeAt(byMs);
+      if (isBusy) this.#wakeAt(deadlineMs);
       else this.#endUnwanted();
       return;
     }
     const readyMs = Math.min(...idle.map(({ notBeforeMs }) => notBeforeMs)); // Infinity when none is idle
     const dueMs = Math.max(readyMs, isBusy ? this.#hedgeAtMs : nowMs);
     if (nowMs < dueMs) {
-      this.#wakeAt(Math.min(byMs, dueMs));
+      this.#wakeAt(Math.min(deadlineMs, dueMs));
       return;
     }
     const [next] = idle
@@ -144,8 +144,8 @@ export class Question<M extends Askable, T> {
   }
 
   #start(candidate: Candidate<M>, nowMs: number): void {
-    const { clock, timing, byMs } = this.#options;
-    const endsAtMs = Math.min(nowMs + timing.attemptMs, byMs);
+    const { clock, timing, deadlineMs } = this.#options;
+    const endsAtMs = Math.min(nowMs + timing.attemptMs, deadlineMs);
     const attempt: Attempt = {
       controller: new AbortController(),
       startedAtMs: nowMs,
@@ -156,15 +156,15 @@ export class Question<M extends Askable, T> {
     candidate.attempt = attempt;
     candidate.tries += 1;
     this.#hedgeAtMs = nowMs + timing.hedgeDelayMs;
-    this.#ask(candidate.member, { signal: attempt.controller.signal }).then(
-      (answer) => {
-        // The answer of an attempt that was given up is taken too, because a question can be carried out more than
+    this.#send(candidate.member, { signal: attempt.controller.signal }).then(
+      (response) => {
+        // The response of an attempt that was given up is taken too, because a call can be carried out more than
         // once.
         if (candidate.attempt === attempt) this.#end(candidate);
         if (this.#isSettled) return;
-        this.#options.onAnswer(candidate.member);
+        this.#options.onResponse(candidate.member);
         this.#settle();
-        this.#resolve(answer);
+        this.#resolve(response);
       },
       (error: unknown) => {
         if (candidate.attempt === attempt)
@@ -174,11 +174,11 @@ export class Question<M extends Askable, T> {
   }
 
   #timeOut(candidate: Candidate<M>, attempt: Attempt, atMs: number): void {
-    const { clock, timing, byMs } = this.#options;
+    const { clock, timing, deadlineMs } = this.#options;
     const { startedAtMs } = attempt;
     // bcrypt makes the check of a password slow, and a second attempt would start it again. So the attempt gets the
     // longer limit, and other members are asked meanwhile.
-    const loginEndsAtMs = Math.min(startedAtMs + (timing.loginMs ?? timing.attemptMs), byMs);
+    const loginEndsAtMs = Math.min(startedAtMs + (timing.loginMs ?? timing.attemptMs), deadlineMs);
     if (atMs < loginEndsAtMs && candidate.member.waitsFor?.() === 'login') {
       attempt.stopTimer = clock.at(loginEndsAtMs, () => {
         this.#timeOut(candidate, attempt, loginEndsAtMs);
@@ -203,7 +203,7 @@ export class Question<M extends Askable, T> {
       this.#fail(error);
       return;
     }
-    candidate.isRuledOut = meaning === 'askOthers';
+    candidate.isRuledOut = meaning === 'ruleOut';
     candidate.notBeforeMs = clock.now() + timing.retryDelayMs;
     this.#hedgeAtMs = -Infinity; // after a failure the next member is asked without the hedge delay
     this.#step();
@@ -233,7 +233,7 @@ export class Question<M extends Askable, T> {
     this.#fail(new EtcdError('timeout', '', 'the call was canceled', undefined, 'net-unwanted'));
   }
 
-  /** Ends the question and aborts the attempts that still run. */
+  /** Ends the call and aborts the attempts that still run. */
   #settle(): void {
     const { clock, timing, signal } = this.#options;
     this.#isSettled = true;
