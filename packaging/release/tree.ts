@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { DROP_IN } from '../../src/ctdb/drop-in.ts';
+import { DROP_IN_FILES } from '../../src/ctdb/drop-in.ts';
 import type { Architecture } from './architecture.ts';
 import { manPage, PAGES } from './man-pages.ts';
 import { CONFIG, HELPER, NAME, PACKAGING, ROOT, type Provenance } from './project.ts';
@@ -76,7 +76,9 @@ export function layOut(root: string, architecture: Architecture, from: Provenanc
   });
   for (const document of DOCUMENTS) put(root, `${DOC}/${document}`, documentText(document));
   put(root, EVENT_SCRIPT, readFileSync(join(PACKAGING, 'events', basename(EVENT_SCRIPT))), 0o755);
-  put(root, DROP_IN.shippedPath, readFileSync(join(PACKAGING, 'systemd', basename(DROP_IN.shippedPath))));
+  // Where systemd does not look: the drop-in is off until it is copied.
+  for (const path of Object.keys(DROP_IN_FILES))
+    put(root, `/usr/share/${NAME}/systemd/${path}`, readFileSync(join(PACKAGING, 'systemd', path)));
   for (const name of readdirSync(EXAMPLES))
     put(root, `${DOC}/examples/${name}`, readFileSync(join(EXAMPLES, name)));
   mkdirSync(join(root, dirname(COMMAND)), { recursive: true });

@@ -106,8 +106,7 @@ fi
 %dir %{_datadir}/ctdb/events
 %dir %{_datadir}/ctdb/events/legacy
 %attr(0755, root, root) %{_datadir}/ctdb/events/legacy/46.etcdlock.script
-%dir %attr(0755, root, root) %{_datadir}/%{name}
-%attr(0644, root, root) %{_datadir}/%{name}/handover.conf
+%attr(-, root, root) %{_datadir}/%{name}
 %attr(0644, root, root) %{_datadir}/bash-completion/completions/ctdb_etcd_lock
 %attr(0644, root, root) %{_datadir}/zsh/site-functions/_ctdb_etcd_lock
 %dir %attr(0755, root, root) /etc/ctdb

@@ -1,22 +1,25 @@
-/** The drop-in for ctdb.service that moves the lead away before CTDB stops. */
-export const DROP_IN = {
-  /** Where the packages have it. systemd does not look there. */
-  shippedPath: '/usr/share/ctdb-etcd-lock/handover.conf',
-  /** A copy or a symbolic link here enables it. */
-  enabledPath: '/etc/systemd/system/ctdb.service.d/handover.conf',
-  /** The same as packaging/systemd/handover.conf, for nodes that have only the binary. */
-  text: `# Drop-in for ctdb.service: moves the lead to another node before CTDB stops.
-# See ctdb_etcd_lock(8).
-
+/**
+ * The files that make systemd move the lead away before CTDB stops, by their paths below /etc/systemd/system. They are those of
+ * packaging/systemd, for nodes that have only the binary.
+ */
+export const DROP_IN_FILES = {
+  'ctdb.service.d/handover.conf': `# Moves the lead to another node before CTDB stops. See ctdb_etcd_lock(8).
 [Unit]
+Wants=ctdb-etcd-handover.service
 # A local etcd member starts before CTDB and stops after it.
 After=ctdb-etcd.service etcd.service
+`,
+  'ctdb-etcd-handover.service': `[Unit]
+Description=Handover of the CTDB leader role before CTDB stops
+Documentation=man:ctdb_etcd_lock(8)
+PartOf=ctdb.service
+# Units stop in reverse order, so in a reboot these keep serving until the handover is over.
+# ctdb.service cannot have this order itself: it stops them, and would wait for its own stop.
+After=ctdb.service smbd.service smb.service winbind.service nfs-server.service nfs-ganesha.service remote-fs.target
 
 [Service]
-# A drop-in can only append to ExecStop, so this clears it and repeats CTDB's own command.
-# With "-", CTDB stops even if the handover fails.
-ExecStop=
+Type=oneshot
+RemainAfterExit=yes
 ExecStop=-/usr/bin/timeout --kill-after=4 25 /usr/libexec/ctdb/ctdb_etcd_lock handover --before-stop
-ExecStop=/usr/bin/ctdb shutdown
 `,
 } as const;

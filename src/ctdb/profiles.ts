@@ -22,7 +22,7 @@ export const PROFILES = {
   /** The election starts after CTDB has given the lost node up and its lease has expired, so the first one succeeds. */
   fast: {
     config: { lock_ttl: 6, refresh: 1 },
-    leaderTimeoutS: 9,
+    leaderTimeoutS: 8,
     tunables: { KeepaliveInterval: 1, KeepaliveLimit: 6, RecoveryDropAllIPs: DROP_ALL_IPS_S },
   },
 } as const satisfies Record<string, Profile>;
