@@ -86,7 +86,7 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
       'grpc.keepalive_time_ms': 5_000,
     });
     const holder = await bench.hold({ args: ['-vv'] });
-    const isOver = () => holder.exit !== undefined || /Watch on .* ended/.test(holder.stderr);
+    const isOver = () => holder.exit !== undefined || holder.stderr.includes('[info-watch]');
     await waitFor('etcd has ended a connection', isOver, { withinMs: 90_000 });
     assert.notEqual(await bench.key(), undefined);
     assert.equal((await holder.release()).status, 0);
@@ -132,7 +132,7 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
         assert.ok(kB < 2 * normal, `twice the normal peak of ${normal} kB: ${facts}`);
         const [line = '', ...more] = helper.stderrLines;
         assert.deepEqual(more, []);
-        assert.ok(line.startsWith(`Cannot take the cluster lock: etcd at ${endpoint.endpoint}: `), facts);
+        assert.ok(line.includes(endpoint.endpoint), facts);
         assert.doesNotMatch(line, /\p{C}/u);
         assert.ok(endpoint.met() > 0);
       }

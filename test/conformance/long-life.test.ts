@@ -147,7 +147,7 @@ void describe('a holder', { concurrency: true }, () => {
       // Files that are half written for 30 s are said as well, and that they are whole again.
       const lines = helper.stderrLines.filter((line) => !line.trimEnd().endsWith('[warn-files]'));
       assert.equal(lines.length, 1, helper.stderr);
-      assert.match(lines.join(), /^Warning: etcd at .*: authentication is not enabled/);
+      assert.match(lines.join(), /\[warn-auth-off\]$/);
     });
   }
 
@@ -167,7 +167,7 @@ void describe('a holder', { concurrency: true }, () => {
     assert.equal(await contender.answer(), '3');
     assert.equal(holder.endOfFileAtMs, undefined);
     assert.equal((await holder.release()).status, 0);
-    assert.match(holder.stderr, /^.* cannot be used: .* \[warn-files\]\n$/);
+    assert.match(holder.stderr, /^.* \[warn-files\]\n$/);
     assert.deepEqual(await bench.leftovers(), []);
   });
 

@@ -128,7 +128,7 @@ testWithOwnNames(import.meta.url, () => {
       const { status, atMs } = await helper.exited();
       assert.equal(status, 3);
       assert.ok(atMs - helper.answeredAtMs < EXIT_MS, `${atMs - helper.answeredAtMs} ms`);
-      assert.match(helper.stderr, /^.*etcd at m0\.test:2379: .* \[net-dns\]\n$/);
+      assert.match(helper.stderr, /^.*m0\.test:2379.* \[net-dns\]\n$/);
     });
 
     for (const [settings, name, exitMs] of [

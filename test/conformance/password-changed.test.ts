@@ -77,10 +77,7 @@ void describe('a password that is changed under a holder', () => {
     );
     assert.ok(lostAtMs <= doneAtMs + WINDOW_MS + SLACK_MS, `${lostAtMs - doneAtMs} ms after`);
     assert.equal(helper.stderrLines.length, 1, helper.stderr);
-    assert.match(
-      helper.stderr,
-      /^Lock lost - etcd did not confirm it in time: .*wrong user name or password/,
-    );
+    assert.match(helper.stderr, /^.*password.* \[lost-deadline\]/);
     assert.doesNotMatch(helper.stderr, /old|new\b/);
     const tried = (await refusals()) - before;
     t.diagnostic(`lost ${Math.round(lostAtMs - changedAtMs)} ms after the change, ${tried} logins tried`);

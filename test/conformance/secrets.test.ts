@@ -105,7 +105,7 @@ void describe('a secret', () => {
       assertNoSecret('/proc', processTexts(helper.pid), privateKey);
       await helper.release();
       assertNoSecret('its output', helper.bytes + helper.stderr, privateKey);
-      assert.match(helper.stderr, /^Renewal proven/m, 'it said much');
+      assert.match(helper.stderr, /\[info-renewed\]$/m, 'it said much');
     });
   }
 
@@ -151,7 +151,7 @@ void describe('a secret', () => {
     const helper = await base.run({ args: ['-vvv'], autoTerm: false });
     assert.equal(await helper.answer(), '3');
     await helper.exited();
-    assert.match(helper.stderr, /permission denied/);
+    assert.match(helper.stderr, /\[auth-permission\]$/m);
     assertNoSecret('its output', helper.stderr, privateKey);
   });
 

@@ -113,7 +113,7 @@ void describe('stdout and stderr', () => {
   test('on a terminal the helper says what its 0 means, and Ctrl-C ends it', async () => {
     await using bench = await LockBench.make(cluster);
     await runOnTerminal([], bench.environment, async (seen) => {
-      await seen(/Ctrl-C \[info-took\]\s+0\s+Took lock/);
+      await seen(/Ctrl-C \[info-took\]\s+0\s+.*\[info-took\]/);
       return '\u0003';
     });
     // Within the time for a release, and not by the end of the lease.
@@ -198,7 +198,7 @@ void describe('stdout and stderr', () => {
     const script = '{ echo before; "$1" -c "$2"; echo; echo after; } >"$3" 2>&1';
     await runChecked('sh', ['-c', script, 'sh', helperProgram(), join(directory, 'missing'), file]);
     const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
-    assert.match(lines[1] ?? '', /^Cannot read config .*missing/);
+    assert.match(lines[1] ?? '', /missing.* \[conf-[a-z]+\]/);
     assert.deepEqual([lines[0], ...lines.slice(2)], ['before', '3', 'after']);
     removeTemporaryDirectory(directory);
   });

@@ -82,7 +82,7 @@ void describe('what CTDB sees of the helper', () => {
     const attempt = await story.lock();
     await cluster.etcdctl(['put', (await bench.key())?.key ?? '', '{}']);
     await attempt.lost();
-    assert.match(story.transcript.join(), /^LOCK,Lock lost - [^,]*\[lost-key\],LOST$/);
+    assert.match(story.transcript.join(), /^LOCK,[^[]*\[lost-key\],LOST$/);
     assert.equal(attempt.helper.exit?.status, 4);
   });
 

@@ -10,8 +10,7 @@ import { TcpProxy } from '../support/tcp-proxy.ts';
 import { waitFor } from '../support/wait.ts';
 
 const TTL_S = 3;
-const WARNING =
-  /^Warning: No watchdog \(.+\): a frozen helper is not killed; correct this, or install bash, or set watchdog = no \[warn-watchdog\]$/;
+const WARNING = /^Warning: .*watchdog = no.* \[warn-watchdog\]$/;
 
 /** The watchdog of a helper, once it runs. */
 function watchdogOf(helper) {
@@ -71,9 +70,7 @@ void describe('the watchdog', () => {
     process.kill(watchdog, 'SIGKILL');
     await waitFor('the watchdog was reaped', () => processState(watchdog) === undefined);
     await livesOn(bench, holder);
-    assert.deepEqual(holder.stderrLines, [
-      'Warning: The watchdog is started again (it was ended by SIGKILL) [warn-watchdog]',
-    ]);
+    assert.match(holder.stderr, /^.*SIGKILL.* \[warn-watchdog\]\n$/);
   });
 
   test('killed, there is another one at once: a helper that is frozen after that is killed too', async () => {

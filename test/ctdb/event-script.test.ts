@@ -97,10 +97,7 @@ for (const release of SHORT ? ['bookworm'] : CTDB_RELEASES) {
     let from = node.log.end;
     const member = etcd.member(2);
     await member.stop();
-    const { text } = await node.log.awaitLine(
-      /^46\.etcdlock: CTDB LOCK WARNING - .*connection refused/,
-      from,
-    );
+    const { text } = await node.log.awaitLine(/^46\.etcdlock: CTDB LOCK WARNING - .*\[net-refused\]/, from);
     test.diagnostic(text);
     await assertScriptIsOk(node, test);
     assert.ok(text.length < 1_000);
@@ -146,19 +143,13 @@ for (const release of SHORT ? ['bookworm'] : CTDB_RELEASES) {
     const hung = await waitFor('a check runs', checkOf, { withinMs: 60_000, everyMs: 20 });
     sendSignal(hung, 'SIGSTOP');
     member.thaw();
-    await node.log.awaitLine(
-      /^46\.etcdlock: CTDB LOCK UNKNOWN - the last check \(process \d+\) does not end/,
-      from,
-    );
+    await node.log.awaitLine(/^46\.etcdlock: CTDB LOCK UNKNOWN - .*\/proc\/\d+\/stack/, from);
     assert.deepEqual(checks(), [hung]);
     const took = Number(/46\.etcdlock +OK +([\d.]+)/.exec(await statusOf())?.[1]);
     assert.ok(took < 5, `the monitor event took ${took} s beside a check that hangs`);
     assert.equal(await flagsOf(bed, node), 'OK');
     sendSignal(hung, 'SIGKILL');
-    await node.log.awaitLine(
-      /^46\.etcdlock: CTDB LOCK UNKNOWN - the last check ended without a result/,
-      from,
-    );
+    await node.log.awaitLine(/^46\.etcdlock: CTDB LOCK UNKNOWN - .*ctdb_etcd_lock check/, from);
     await next();
 
     // Nothing of all this disturbed the lock.
@@ -214,7 +205,7 @@ for (const release of [DEFAULT_RELEASE, ...ADDED_RELEASES]) {
     await node.ctdb('setvar', 'MonitorInterval', '2');
     setOptions(node, { INTERVAL: 2 });
     await node.ctdb('event', 'script', 'enable', 'legacy', '46.etcdlock');
-    await isSaid(/^46\.etcdlock: CTDB LOCK WARNING - .* 9 days left.*\[tls-ends\]/);
+    await isSaid(/^46\.etcdlock: CTDB LOCK WARNING - .* 9 days.*\[tls-ends\]/);
     await assertScriptIsOk(node, test);
 
     // etcd reads the files with each connection.
@@ -226,7 +217,7 @@ for (const release of [DEFAULT_RELEASE, ...ADDED_RELEASES]) {
     const conf = join(node.plan.directory, 'etc/ctdb.conf');
     const before = readFileSync(conf, 'utf8');
     writeFileSync(conf, before.replace(HELPER, `${HELPER} -v`));
-    await isSaid(/^46\.etcdlock: CTDB LOCK WARNING - .*which is not the cluster lock in .*\[ctdb-restart\]/);
+    await isSaid(/^46\.etcdlock: CTDB LOCK WARNING - .*\[ctdb-restart\]/);
     writeFileSync(conf, before);
     await node.log.awaitLine(SAYS, from);
 
@@ -241,7 +232,7 @@ for (const release of [DEFAULT_RELEASE, ...ADDED_RELEASES]) {
     if (ADDED_RELEASES.includes(release)) {
       const size = async () => sumOf(await metricsOf(etcd.member(0)), 'etcd_mvcc_db_total_size_in_bytes');
       while ((await size()) < QUOTA_BYTES * 0.82) assert.ok(!(await isFull((filler += 1))));
-      await isSaid(/^46\.etcdlock: CTDB LOCK WARNING - .*its quota of 16\.0 MiB.*\[database-large\]/);
+      await isSaid(/^46\.etcdlock: CTDB LOCK WARNING - .*\b16\.0 MiB.*\[database-large\]/);
     }
     while (!(await isFull((filler += 1)))) assert.ok(filler < 400);
     await isSaid(/^46\.etcdlock: CTDB LOCK CRITICAL - .*NOSPACE/);

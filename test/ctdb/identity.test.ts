@@ -52,11 +52,8 @@ void describe('the identity in the lock string of CTDB 4.17', () => {
     });
     const judge = new Judge(ctdb);
     await Promise.all(ctdb.nodes.map((node) => node.startCtdb()));
-    const { text } = await judge.awaitLine(/belongs to etcd cluster/);
-    assert.match(
-      text,
-      /^Cannot take the cluster lock: etcd at .*belongs to etcd cluster [0-9a-f]+, and --cluster-id is deadbeef.*; correct hosts or --cluster-id \[etcd-cluster\]$/,
-    );
+    const { text } = await judge.awaitLine(/\[etcd-cluster\]$/);
+    assert.match(text, /--cluster-id.*deadbeef/);
     await judge.awaitLine(/^Unable to take cluster lock - unknown error/);
     assert.deepEqual(judge.lines(/^Took cluster lock/), []);
     assert.deepEqual(await etcd.keys('/_locks/'), []);

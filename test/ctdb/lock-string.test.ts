@@ -25,19 +25,12 @@ void describe('the lock string of CTDB 4.17', () => {
       leader = await ctdb.allOk();
       await judge.assertTidy(leader);
       judge.assertNoComplaint();
-      const said = ctdb.nodes.flatMap((node) => node.log.grep(/etcd_lock|[Ll]ock |[Ll]ease|renew/));
-      assert.ok(
-        said.some(({ text }) => text.includes('Took lock')),
-        'tells that it took the lock',
-      );
-      assert.ok(
-        said.some(({ text }) => text.includes('Released the lock')),
-        'tells that it let go',
-      );
-      assert.ok(
-        said.some(({ text }) => text.includes('Lock is held by')),
-        'tells who holds it',
-      );
+      const said = ctdb.nodes.flatMap((node) => node.log.grep(/ \[[a-z-]+\]$/));
+      for (const id of ['info-took', 'info-released', 'info-held'])
+        assert.ok(
+          said.some(({ text }) => text.endsWith(`[${id}]`)),
+          id,
+        );
       for (const { text } of said) assert.ok(text.length < 1_000, text);
     });
   }
@@ -66,11 +59,8 @@ void describe('the lock string of CTDB 4.17', () => {
     const judge = new Judge(ctdb);
     await Promise.all(ctdb.nodes.map((node) => node.startCtdb()));
     await judge.awaitLine(/^Unable to take cluster lock - unknown error/);
-    const said = judge.lines(/Cannot read config/);
-    assert.match(
-      said[0] ?? '',
-      /^node \d: Cannot read config "\/shared\/etcd\.conf": line \d+: lock_ttl is "soon"/,
-    );
+    const said = judge.lines(/\[conf-[a-z]+\]$/);
+    assert.match(said[0] ?? '', /\/shared\/etcd\.conf.*line \d+.*lock_ttl.*"soon"/);
     assert.deepEqual(judge.lines(/Took cluster lock/), []);
     writeFileSync(config, right);
     const leader = await ctdb.allOk();

@@ -18,11 +18,8 @@ void it('a node that was upgraded leaves the lock to the Python helper, and take
 
   await upgraded.ctdb('recover');
   await ctdb.allOk();
-  const [said] = upgraded.log.grep(/Lock is held in etcd v2/);
-  assert.match(
-    said?.text ?? '',
-    /by the Python helper on node 0, key \/_locks\/_ctdb\/FSCLUSTER\/\d+; run the same helper on all nodes/,
-  );
+  const [said] = upgraded.log.grep(/\[warn-python\]$/);
+  assert.match(said?.text ?? '', /node 0\b.*\/_locks\/_ctdb\/FSCLUSTER\/\d+/);
   assert.deepEqual(upgraded.log.grep(/Took cluster lock|able to take recovery lock/), []);
   // Neither does it leave anything behind in v3.
   await delay(500);

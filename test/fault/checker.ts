@@ -115,7 +115,7 @@ function smallestSlackOf(claims, history) {
     .filter((claim) => claim.deed === undefined || claim.deed === 'stopped')
     .flatMap((claim) => {
       const said = history.stderr.find(({ helper }) => helper === claim.helper)?.text ?? '';
-      const key = /^Took lock (\S+), create revision/m.exec(said)?.[1] ?? '';
+      const key = / (\/\S*\/[0-9a-f]+)\b.*\[info-took\]$/m.exec(said)?.[1] ?? '';
       const deletedAtMs = history.keys.get(key)?.deletedAtMs;
       return claim.toMs === undefined || deletedAtMs === undefined ? [] : [deletedAtMs - claim.toMs];
     });

@@ -6,7 +6,7 @@ const SAME_MOMENT_MS = 100;
 
 // On a busy machine the news of the key can come later than that; then the holder's own words say what it has met.
 const LATE_NEWS_MS = 5_000;
-const KEY_IS_GONE = /^Lock lost - the key was deleted/m;
+const KEY_IS_GONE = /deleted.*\[lost-key\]$/m;
 
 // A raft leader without a quorum steps down after an election timeout, 1 s.
 const KNOWS_MS = 1_500;

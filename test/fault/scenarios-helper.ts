@@ -148,7 +148,7 @@ export const HELPER_SCENARIOS = [
       await world.expectWithin(
         'there is one warning',
         3_000,
-        () => linesOf(world, helper, /The watchdog is started again/) === 1,
+        () => linesOf(world, helper, /SIGKILL.*\[warn-watchdog\]$/) === 1,
       );
     },
   },
@@ -165,7 +165,7 @@ export const HELPER_SCENARIOS = [
       await world.expectWithin(
         'there is one warning',
         3_000,
-        () => linesOf(world, helper, /No watchdog/) === 1,
+        () => linesOf(world, helper, /\[warn-watchdog\]$/) === 1,
       );
     },
   },
@@ -202,7 +202,7 @@ export const HELPER_SCENARIOS = [
       await world.expectWithin(
         'the helper noticed',
         3_000,
-        () => linesOf(world, helper, /Wall clock jumped ahead/) === 2,
+        () => linesOf(world, helper, /\[info-clock\]$/) === 2,
       );
     },
   },

@@ -41,7 +41,7 @@ async function stallInTurn(world, members) {
   }
 }
 
-const renewalsOf = (node) => node.held?.helper.stderr.match(/^Renewal proven/gm)?.length ?? 0;
+const renewalsOf = (node) => node.held?.helper.stderr.match(/\[info-renewed\]$/gm)?.length ?? 0;
 
 /** Transactions that all members were asked for so far. */
 async function transactionsAsked({ cluster }) {

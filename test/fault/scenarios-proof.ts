@@ -17,7 +17,7 @@ const ENTRIES = 6_000;
 
 /** How often the holder's log says that a renewal was proven. */
 function renewalsOf(holder) {
-  return holder.held?.helper.stderr.match(/^Renewal proven/gm)?.length ?? 0;
+  return holder.held?.helper.stderr.match(/\[info-renewed\]$/gm)?.length ?? 0;
 }
 
 /** Resolves as soon as the holder has proven another renewal; false when it has not within the time. */

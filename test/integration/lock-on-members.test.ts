@@ -52,7 +52,7 @@ void describe('the lock', { concurrency: true }, () => {
           const tookMs = (await holder.endOfFile()) - endedAtMs;
           assert.ok(tookMs < 1_000, `${tookMs} ms`);
           assert.equal((await holder.exited()).status, 4);
-          assert.match(holder.stderr, /^Lock lost - .*\[lost-key\]\n$/);
+          assert.match(holder.stderr, /^.*\[lost-key\]\n$/);
           assert.deepEqual(await bench.leftovers(), []);
         });
       }
@@ -110,7 +110,7 @@ void describe('the lock', { concurrency: true }, () => {
         for (const member of cluster.members) member.thaw();
         assert.ok(endOfFileAtMs - frozenAtMs < 6_000, `${endOfFileAtMs - frozenAtMs} ms`);
         assert.equal(exit.status, 4);
-        assert.match(holder.stderr, /^Lock lost - .*\[lost-deadline\]\n$/);
+        assert.match(holder.stderr, /^.*\[lost-deadline\]\n$/);
         await Promise.all(cluster.members.map((member) => member.healthy()));
       });
 

@@ -94,7 +94,7 @@ void describe('behind a faulty network', { concurrency: 4 }, () => {
       // Its claim ended before the server let the lease end.
       assert.ok((await bench.cluster.leaseTtl(lease)).ttl >= 0);
       assert.equal((await holder.exited()).status, 4);
-      assert.match(holder.stderr, /^Lock lost - .*\[lost-deadline\]\n$/);
+      assert.match(holder.stderr, /^.*\[lost-deadline\]\n$/);
     });
   }
 });

@@ -61,7 +61,7 @@ function inside() {
     test('that moves is followed', async () => {
       dns.zones.set('moving.test', { addresses: ['127.0.0.2'] });
       using member = await reach(`moving.test:${port()}`);
-      assert.match((await errorOf(member.readKey(KEY, withinMs()))).message, /refused by 127\.0\.0\.2:/);
+      assert.match((await errorOf(member.readKey(KEY, withinMs()))).message, /127\.0\.0\.2:/);
       const found = await explainConnection({ host: 'moving.test', port: port() }, NO_TLS_KEYS);
       assert.deepEqual([found.id, found.message.includes('127.0.0.2')], ['net-refused', true]);
       dns.zones.set('moving.test', { addresses: ['127.0.0.1'] });

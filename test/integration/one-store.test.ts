@@ -136,7 +136,7 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
     stranger.member(0).thaw();
     await holder.exited();
     const tookMs = monotonicMs() - thawedMs;
-    assert.match(holder.stderr, /^Lock lost - etcd at .+ \[etcd-stores\]$/m);
+    assert.match(holder.stderr, /\[etcd-stores\]$/m);
     assert.ok(tookMs < 5_000, `${tookMs} ms`);
     assert.deepEqual(await bench.leftovers(), []);
   });

@@ -39,7 +39,7 @@ async function checkWith(config, cluster) {
   const { status, stdout, stderr } = await runAdmin(['check', '-c', file], { PATH: '/usr/bin:/bin' });
   assert.equal(stderr, '');
   assert.equal(status, 0, stdout);
-  assert.match(stdout, /^ok {7}permission +may take a lease/m);
+  assert.match(stdout, /^ok +permission /m);
 }
 
 before(async () => (directory = await temporaryDirectory('recipes')));

@@ -58,7 +58,7 @@ void describe('the watchdog process', () => {
     watched.watchdog.write(`${first + 10}\n${first + 60}\n`);
     await waitFor('the kill', () => watched.isKilled);
     assert.ok(uptime() >= first + 60);
-    assert.equal(await watched.ended(), 'it ended with status 0');
+    assert.match(await watched.ended(), /status 0$/);
   });
 
   for (const [what, startedAt, line] of [
@@ -105,7 +105,7 @@ void describe('the watchdog process', () => {
       await using watched = new Watched(startedAt);
       watched.tell(startedAt === 0 ? '+100000' : uptime() + 100_000);
       watched.watchdog.end();
-      assert.equal(await watched.ended(), 'it ended with status 0');
+      assert.match(await watched.ended(), /status 0$/);
       assert.equal(watched.isKilled, false);
     }
   });

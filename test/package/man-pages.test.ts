@@ -79,8 +79,8 @@ describe('ctdb-etcd(7)', () => {
 
   test('derives the same numbers as the code', () => {
     const longest = (lockTtl) => longestRefreshMs(lockTtl * 1_000) / 1_000;
-    const sentence = `at most ${longest(4)} s for a lock_ttl of 4, ${longest(9)} for 9, ${longest(30)} for 30`;
-    assert.ok(textOf('ctdb-etcd.7').includes(sentence), sentence);
+    for (const lockTtl of [4, 9, 30])
+      assert.match(textOf('ctdb-etcd.7'), new RegExp(` ${longest(lockTtl)} \\D+ ${lockTtl}\\b`));
   });
 });
 

@@ -58,7 +58,7 @@ async function findingsOn(node) {
 async function lineOfCheck() {
   const findings = await findingsOn(nodes[0] ?? assert.fail());
   const remedy = findings.find(({ id }) => id === 'ctdb-other' || id === 'ctdb-identity')?.remedy ?? '';
-  return /set cluster lock = (.+) on every node$/.exec(remedy)?.[1] ?? assert.fail(remedy);
+  return /cluster lock = (!\S+(?: --?[\w-]+ [\w./-]+)*)/.exec(remedy)?.[1] ?? assert.fail(remedy);
 }
 
 async function checked(node) {
@@ -232,7 +232,7 @@ void describe('the pages about etcd and migration', () => {
     await site.admin('etcdctl put /after x');
 
     await inOneStop(async () => {
-      assert.match((await status()).said, /^State +free$/m);
+      assert.equal((await status()).state, 1);
       for (const i of [1, 2, 3]) await site.stopMember(i);
       for (const i of [1, 2, 3]) await site.admin(site.restoreCommand(i));
       await site.startMembers();
@@ -267,7 +267,7 @@ void describe('the pages about etcd and migration', () => {
     for (const node of nodes)
       assert.doesNotMatch(
         readFileSync(node.log.file, 'utf8'),
-        /lock lost|Banning node|Lock helper terminated unexpectedly|inconsistent/i,
+        /\[lost-\w+\]|Banning node|Lock helper terminated unexpectedly|inconsistent/i,
       );
   });
 });

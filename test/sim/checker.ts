@@ -234,7 +234,7 @@ export class Checker {
         `${contender.name} outlives its parent by ${Math.round(nowMs - orphanedAtMs)} ms`,
       );
     if (process.exitStatus === EXIT.lost) this.#judgeReport(contender);
-    if (process.exitStatus === EXIT.lost && contender.complaint.includes('did not confirm')) return;
+    if (process.exitStatus === EXIT.lost && contender.complaint.endsWith('[lost-deadline]')) return;
     this.#duties.onExit(contender);
     this.#checkLeftovers(contender);
   }
@@ -474,7 +474,7 @@ export class Checker {
       world.count('loss reported after a restore');
       return;
     }
-    if (contender.complaint.includes('did not confirm')) {
+    if (contender.complaint.endsWith('[lost-deadline]')) {
       world.count('deadline passed');
       const { deadlineMs, shortenedAtMs } = contender;
       if (deadlineMs === undefined) return;

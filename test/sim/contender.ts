@@ -229,10 +229,9 @@ export class Contender {
     };
     return {
       error: (id, message) => {
-        this.complaint = message;
+        this.complaint = `${message} [${id}]`;
         tell(id, message);
-        if (message.startsWith('Internal error'))
-          this.world.checker.violated('a fault of the program', message);
+        if (id === 'internal') this.world.checker.violated('a fault of the program', message);
       },
       warning: tell,
       info: tell,

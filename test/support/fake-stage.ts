@@ -36,6 +36,7 @@ export class FakeStage {
   errors = [];
   errorIds = [];
   warnings = [];
+  warningIds = [];
   termination = new AbortController();
   parentPid = 4711;
   isDead = false;
@@ -64,7 +65,7 @@ export class FakeStage {
   log = {
     ...SILENT_LOG,
     error: (id, message) => this.errorIds.push(id) && this.errors.push(message),
-    warning: (_, message) => this.warnings.push(message),
+    warning: (id, message) => this.warningIds.push(id) && this.warnings.push(message),
     detail: (_, message) => {
       if (typeof message === 'function') message();
     },

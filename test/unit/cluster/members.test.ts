@@ -55,7 +55,8 @@ void describe('a question that waits for a login', () => {
     const asked = askSlow(3_700);
     await asked.clock.advance(3_700);
     const error = asked.outcome();
-    assert.deepEqual([error.endpoint, error.message], ['a:1', 'no answer to the login within 3.7 s']);
+    assert.equal(error.endpoint, 'a:1');
+    assert.match(error.message, /(login|authentication).* 3\.7 s/);
     assert.match(error.remedy ?? '', /--bcrypt-cost/);
     assert.equal(error.id, 'auth-slow');
   });

@@ -114,7 +114,7 @@ describe('the checker of the fault runs', () => {
   it('measures the least time from the end of a claim that nobody ended to the end of its key', () => {
     const slackOf = (toMs) => {
       const history = historyOf([claim('n1', 0, toMs)]);
-      history.stderr.push({ helper: 'n1/0', text: 'Took lock /d/2, create revision 5\n' });
+      history.stderr.push({ helper: 'n1/0', text: 'Took lock /d/2, create revision 5 [info-took]\n' });
       for (const [key, deletedAtMs] of [
         ['/d/1', 90],
         ['/d/2', 20_000],

@@ -110,8 +110,11 @@ describe('the search for leases that etcd itself revokes early', () => {
   it('goes by what the holder says when the news of the key comes late, and by no other words', async () => {
     const thawed = [quiet[0], { count: 2, isLeader: false }];
     const revokedBy = async (says) => (await robbery([thawed], -1_500, undefined, { says })).revokedBy;
-    assert.equal(await revokedBy('Lock lost - the key was deleted, or its lease ended\n'), 'member1');
-    assert.equal(await revokedBy('Lock lost - no answer within 1.5 s\n'), undefined);
+    assert.equal(
+      await revokedBy('Lock lost - the key was deleted, or its lease ended [lost-key]\n'),
+      'member1',
+    );
+    assert.equal(await revokedBy('Lock lost - no answer within 1.5 s [lost-deadline]\n'), undefined);
   });
 
   it('knows the claim whose answer came seconds after its key', async () => {

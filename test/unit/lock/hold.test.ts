@@ -141,13 +141,14 @@ void describe('a holder', () => {
     await stage.clock.advance(3_000);
     stage.fake.last.refuse('timeout'); // the other member has answered in its place
     await stage.clock.stall(60_000);
-    assert.match(stage.errors.join(), /in time: this process was paused$/);
+    assert.match(stage.errors.join(), /paused|stalled/);
 
     const { stage: silent } = await stageThatHolds(2, 6_000);
     silent.serveAll(() => undefined);
     for (const fake of silent.fakes) fake.waitsFor = () => 'login'; // each attempt lasts until the deadline
     await silent.clock.advance(6_000);
-    assert.match(silent.errors.join(), /in time: no member answered$/);
+    assert.deepEqual(silent.errorIds, ['lost-deadline']);
+    assert.doesNotMatch(silent.errors.join(), /paused|stalled/);
   });
 
   void it('leaves no timer, no watch and no watchdog behind', async () => {

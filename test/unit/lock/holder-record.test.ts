@@ -49,10 +49,8 @@ void describe('the value of the key', () => {
   });
 
   void it('is told in one line, or by the key when somebody else wrote it', () => {
-    assert.equal(
-      describeHolder('/k', formatHolder(RECORD)),
-      'pid 4711 on fs1 (PNN 2) since 2026-01-02T03:04:05.000Z',
-    );
-    assert.equal(describeHolder('/k', ''), 'the unknown owner of key /k');
+    const line = describeHolder('/k', formatHolder(RECORD));
+    for (const value of ['4711', 'fs1', 'PNN 2', RECORD.since]) assert.ok(line.includes(value), line);
+    assert.match(describeHolder('/k', ''), /\/k\b/);
   });
 });

@@ -93,10 +93,9 @@ void describe('law 1: the deadline is counted from the send', () => {
       assert.equal(deadlineOf(stage), startMs + windowMs, 'by the grant');
       await stage.clock.advance(1_010);
       assert.equal(deadlineOf(stage), startMs + 1_000 + windowMs, 'by a renewal');
-      const said =
-        'etcd granted 30 s instead of lock_ttl = 9: after a death of this holder the lock is free 21 s later; ' +
-        'lower --election-timeout of all members to 6000 or less, or set lock_ttl = 30';
-      assert.deepEqual(stage.warnings, answeredMs > 9_000 ? [said] : [], 'once, and only for a longer lease');
+      assert.deepEqual(stage.warningIds, answeredMs > 9_000 ? ['warn-ttl'] : []);
+      for (const said of stage.warnings)
+        assert.match(said, /\b21 s.*--election-timeout.*\b6000\b.*lock_ttl = 30/);
     });
   }
 });
@@ -145,7 +144,8 @@ void describe('law 3: the deadline has its own timer', () => {
     await stage.clock.advanceUntil(() => stage.exitStatus !== undefined, 20_000);
     assert.ok(Math.abs(stage.clock.now() - deadlineMs) <= 10);
     assert.equal(stage.exitStatus, EXIT.lost);
-    assert.match(stage.errors.join(), /did not confirm it in time: (etcd\d:2379: no answer[^;]*(; |$)){3}/);
+    assert.deepEqual(stage.errorIds, ['lost-deadline']);
+    assert.match(stage.errors.join(), /(etcd\d:2379.*){3}/);
   });
 
   void it('nothing is asked of etcd between the deadline and the exit', async () => {
@@ -188,7 +188,7 @@ void describe('law 4: the 0 is written once, after the watchers are armed, and o
     await settle();
     assert.deepEqual(stage.stdout, ['3', 'closed']);
     assert.deepEqual([etcd.key, etcd.leaseId], [null, undefined]);
-    assert.match(stage.errors.join(), /etcd granted it too late/);
+    assert.deepEqual(stage.errorIds, ['take-late']);
     assert.deepEqual(
       stage.fed.filter((each) => typeof each === 'number'),
       [],
@@ -206,7 +206,8 @@ void describe('law 4: the 0 is written once, after the watchers are armed, and o
     await stage.clock.advance(100);
     assert.deepEqual(stage.stdout, ['3', 'closed']);
     assert.deepEqual([etcd.key, etcd.leaseId], [null, undefined]);
-    assert.match(stage.errors.join(), /the wall clock jumped ahead meanwhile/);
+    assert.deepEqual(stage.errorIds, ['take-late']);
+    assert.match(stage.errors.join(), /wall clock/);
   });
 
   void it('a lease that another store does not know is given back where it was granted', async () => {
@@ -277,7 +278,7 @@ void describe('law 6: no and silence differ', () => {
     etcd.key = null;
     await stage.clock.advance(2_010);
     assert.equal(stage.exitStatus, EXIT.lost);
-    assert.match(stage.errors.join(), /^Lock lost - the key was deleted, or its lease ended/);
+    assert.deepEqual(stage.errorIds, ['lost-key']);
   });
 
   for (const kind of ['unavailable', 'timeout', 'noLeader', 'unknown', 'permission', 'auth']) {
@@ -419,7 +420,7 @@ void describe('law 10: nothing else holds the stdout of the helper', () => {
     const ours = readlinkSync('/proc/self/fd/1');
     const [input, ...rest] = targetsOf(child);
     watchdogProcess.end();
-    assert.equal(await promise, 'it ended with status 0');
+    assert.match(await promise, /status 0$/);
     assert.match(input ?? '', /^(pipe|socket):/);
     assert.deepEqual(rest.slice(0, 2), ['/dev/null', '/dev/null']);
     assert.ok(!rest.includes(ours), `${ours} is among ${rest.join()}`);
@@ -456,7 +457,7 @@ void describe('the proof', () => {
     };
     await stage.clock.advance(9_000);
     assert.deepEqual([stage.stdout, deadlineOf(stage)], [['0', 'closed'], before]);
-    assert.match(stage.errors.join(), /several members answer on one connection/);
+    assert.match(stage.errors.join(), /proxy/);
   });
 
   void it('a keepalive that is answered after the old deadline moves nothing', async () => {

@@ -34,7 +34,8 @@ void describe('before the 0, the other endpoints', () => {
   void it('of another store refuse the lock', async () => {
     const { byte, stage } = await take([new KindEtcd(), new KindEtcd(), 'silent']);
     assert.equal(byte, '3');
-    assert.match(stage.errors.join(), /is another store than etcd0:2379/);
+    assert.deepEqual(stage.errorIds, ['etcd-stores']);
+    assert.match(stage.errors.join(), /etcd0:2379/);
   });
 
   void it('of another cluster than the configuration names are not missed', async () => {
@@ -53,7 +54,7 @@ void describe('before the 0, the other endpoints', () => {
   void it('that are silent refuse the lock where the cluster has fewer members', async () => {
     const { byte, stage } = await take([etcdWith(1), 'silent']);
     assert.equal(byte, '3');
-    assert.match(stage.errors.join(), /no other endpoint shows the key/);
+    assert.deepEqual(stage.errorIds, ['etcd-stores']);
   });
 
   void it('that refuse at once are judged when the cluster has said how many members it has', async () => {
@@ -83,7 +84,7 @@ void describe('while the lock is held, the other endpoints', () => {
     stage.fakes[1].onCall = new KindEtcd().serve;
     await stage.clock.advance(6_000);
     assert.deepEqual(stage.stdout, ['0', 'closed']);
-    assert.match(stage.errors.join(), /Lock lost - .*another store/);
+    assert.deepEqual(stage.errorIds, ['etcd-stores']);
   });
 
   void it('are missed once all are silent, and once again when that is over', async () => {
@@ -92,8 +93,8 @@ void describe('while the lock is held, the other endpoints', () => {
     others[0].onCall = (call) => call.refuse('unavailable');
     others[1].onCall = () => undefined;
     await stage.clock.advance(70_000);
-    assert.equal(stage.warnings.length, 1);
-    assert.match(stage.warnings[0], /^Only etcd at etcd0:2379 still .*etcd2:2379: .*; etcd1:2379: /);
+    assert.deepEqual(stage.warningIds, ['warn-last-member']);
+    assert.match(stage.warnings[0], /etcd0:2379.*etcd2:2379.*etcd1:2379/);
     others[0].onCall = etcd.serve;
     await stage.clock.advance(70_000);
     await settle();

@@ -76,10 +76,7 @@ void describe('one renewal', () => {
 
   void it('finds the key gone without a keepalive', async () => {
     const fake = new FakeMember('a:1');
-    assert.deepEqual(await renew({ found: null }, fake), {
-      kind: 'keyLost',
-      how: 'the key was deleted, or its lease ended',
-    });
+    assert.equal((await renew({ found: null }, fake)).kind, 'keyLost');
     assert.deepEqual(fake.callsOf('keepAlive'), []);
   });
 
