@@ -60,6 +60,8 @@ export class CtdbCluster {
         boot(pnn, {
           addresses,
           publicAddresses,
+          tunables: options.tunables,
+          leaderTimeoutS: options.leaderTimeoutS,
           clusterLock: options.lockStringOf?.(pnn) ?? (lock === 'fcntl' ? '/shared/lock' : etcdLock),
           etcdConfig: options.configFile === undefined ? config(pnn) : undefined,
           binary: lockOf(pnn) === 'ours' ? binary : undefined,

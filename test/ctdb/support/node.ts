@@ -69,8 +69,10 @@ export class CtdbNode {
   log level = NOTICE
 [cluster]
   ${plan.release === 'bullseye' ? 'recovery' : 'cluster'} lock = ${plan.clusterLock}
-`,
+${plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTimeoutS}\n`}`,
     );
+    const tunables = Object.entries(plan.tunables ?? {}).map(([name, value]) => `${name}=${value}\n`);
+    await writeFile(join(plan.directory, 'etc/ctdb.tunables'), tunables.join(''));
     if (plan.etcdConfig !== undefined)
       await writeFile(join(plan.directory, 'etc/etcd'), plan.etcdConfig, { mode: 0o600 });
     await writeFile(join(plan.directory, 'smb.conf'), SMB_CONF);
