@@ -100,6 +100,13 @@ export const KEY_TEXTS: Readonly<Record<KeyName, KeyText>> = {
     example: 'no',
     origin: 'new',
   },
+  fence: {
+    meaning:
+      'Stop this node from serving files when other nodes may have recovered without it. Turn it off only if the storage or a cluster manager fences nodes',
+    type: 'yes or no',
+    example: 'no',
+    origin: 'new',
+  },
   ca_cert: {
     meaning:
       "PEM file with the authorities that may sign a member's certificate. Without this key, the authorities of the system may",

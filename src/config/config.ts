@@ -62,6 +62,8 @@ export interface Config {
   /** The name of the lock. Undefined: `testparm` is asked. */
   readonly netbiosName: string | undefined;
   readonly watchdog: boolean;
+  /** True: a node that may be on the losing side of a partition stops serving files. */
+  readonly fence: boolean;
   readonly tls: TlsConfig;
   readonly login: LoginConfig | undefined;
   /**

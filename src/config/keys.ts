@@ -127,6 +127,7 @@ export const KEYS = {
     read: (text: string) => (/^[!-.0-~]{1,255}$/.test(text) ? text.toUpperCase() : undefined),
   },
   watchdog: flag('yes'),
+  fence: flag('yes'),
   ca_cert: FILE,
   cert: FILE,
   key: { ...FILE, needs: ['cert'] },

@@ -87,6 +87,7 @@ export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configF
     locksDir: file.get('locks_dir'),
     netbiosName: file.get('netbios_name'),
     watchdog: file.get('watchdog'),
+    fence: file.get('fence'),
     tls: {
       caFile: file.get('ca_cert'),
       certFile: file.get('cert'),

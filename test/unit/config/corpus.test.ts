@@ -25,6 +25,7 @@ const EMPTY = {
   locksDir: '_ctdb',
   netbiosName: undefined,
   watchdog: true,
+  fence: true,
   tls: NO_TLS_KEYS,
   login: undefined,
   readTimeoutMs: undefined,
