@@ -3,7 +3,8 @@
 # Debian release under .cache/ctdb/, with that release's ctdb in it; bookworm's also has what the helper in Python
 # needs. Does only what is missing. Needs root: CTDB does.
 #
-# Usage: test/ctdb/setup.sh [--no-build] [CODENAME…]
+# Usage: test/ctdb/setup.sh [--no-build] [CODENAME[-smbd]…]
+#   -smbd  a root that also has Samba's file server, as bookworm's always does
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
@@ -23,14 +24,15 @@ test/setup.sh "${setup_options[@]}"
 exec 8>"$cache/ctdb.lock"
 flock 8
 . test/setup/apt.sh
-install_debian_packages debootstrap debian-archive-keyring util-linux
+install_debian_packages debootstrap debian-archive-keyring iptables util-linux
 
 # Makes .cache/ctdb/CODENAME, a root file system with ctdb.
 # Reads and sets `keyring`, because each release of Debian ships the keys that sign the next.
 make_root() {
-  local codename=$1 root=$cache/ctdb/$1 packages=ctdb,iproute2,procps,psmisc,samba-common-bin,debian-archive-keyring
-  # Only bookworm has a client library for the helper in Python, which speaks etcd's protocol v2. Samba's file server and its clients are tested with one release.
+  local codename=${1%-smbd} root=$cache/ctdb/$1 packages=ctdb,iproute2,procps,psmisc,samba-common-bin,debian-archive-keyring
+  # Only bookworm has a client library for the helper in Python, which speaks etcd's protocol v2. Samba's clients run there too.
   if [ "$codename" = bookworm ]; then packages+=,python3-etcd,samba,smbclient,iptables,ethtool; fi
+  if [ "$codename" != "$1" ]; then packages+=,samba,iptables,ethtool; fi
   if [ ! -e "$root/.complete" ]; then
     say "making a root with the ctdb of $codename"
     rm -rf "$root.new" "${root:?}"

@@ -42,6 +42,7 @@ export class CtdbCluster {
     const subnet = nextSubnet();
     const addresses = Array.from({ length: options.nodes ?? 3 }, (_, pnn) => `${subnet}.${pnn + 1}`);
     const publicAddresses = options.files ? addresses.map((_, pnn) => `${subnet}.${pnn + 101}`) : undefined;
+    const clientAddress = `${subnet}.100`;
     const binary = join(directory, 'helper');
     // A copy, so that a build in the meantime does not change what runs here.
     const lockOf = options.lockOf ?? (() => lock);
@@ -60,6 +61,7 @@ export class CtdbCluster {
         boot(pnn, {
           addresses,
           publicAddresses,
+          clientAddress,
           tunables: options.tunables,
           leaderTimeoutS: options.leaderTimeoutS,
           clusterLock: options.lockStringOf?.(pnn) ?? (lock === 'fcntl' ? '/shared/lock' : etcdLock),
@@ -69,7 +71,10 @@ export class CtdbCluster {
       ),
     );
     if (!options.files) return new CtdbCluster(nodes, etcd, directory);
-    const clientMachine = await boot(nodes.length, { addresses: [...addresses, `${subnet}.100`] });
+    const clientMachine = await boot(nodes.length, {
+      release: 'bookworm',
+      addresses: [...addresses, clientAddress],
+    });
     return new CtdbCluster(nodes, etcd, directory, { publicAddresses, clientMachine });
   }
 

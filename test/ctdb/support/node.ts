@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { childrenOf, isRunning, processState, run, runChecked, spawnTied } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
-import { Cable } from './hub.ts';
+import { Cable, ETCD_ADDRESSES } from './hub.ts';
 import { CtdbLog } from './log.ts';
 
 /** The releases of Debian whose CTDB knows `cluster lock`: CTDB 4.17, 4.22 and 4.25. */
@@ -13,8 +13,8 @@ export const CTDB_RELEASES = ['bookworm', 'trixie', 'forky'];
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
 const INIT = fileURLToPath(new URL('./node-init.sh', import.meta.url));
 
-/** The binary under test. */
-export const OUR_BINARY = join(CHECKOUT, 'dist/ctdb_etcd_lock');
+/** The binary under test. CTDB_HELPER names another one, such as an earlier release. */
+export const OUR_BINARY = process.env['CTDB_HELPER'] ?? join(CHECKOUT, 'dist/ctdb_etcd_lock');
 
 // A node that comes back to the network has connections whose clients went elsewhere meanwhile, and keeps their files locked until TCP
 // asks them; that is after two hours unless said otherwise.
@@ -31,6 +31,10 @@ const SMB_CONF = `[global]
   guest ok = yes
   read only = no
 `;
+
+/** Only bookworm's root always has smbd (test/ctdb/setup.sh). */
+const rootNameOf = ({ release, publicAddresses }) =>
+  publicAddresses === undefined || release === 'bookworm' ? release : `${release}-smbd`;
 
 /** One machine of the cluster: namespaces of its own, a release's root file system, and CTDB in it. */
 export class CtdbNode {
@@ -52,7 +56,7 @@ export class CtdbNode {
 
   /** Boots the machine; CTDB is not started yet. */
   static async boot(plan) {
-    const root = plan.root ?? join(CHECKOUT, '.cache/ctdb', plan.release);
+    const root = plan.root ?? join(CHECKOUT, '.cache/ctdb', rootNameOf(plan));
     if (!existsSync(join(root, '.complete'))) throw new Error(`Cannot find ${root}: run test/ctdb/setup.sh`);
     await Promise.all(['lib', 'log'].map((name) => mkdir(join(plan.directory, name))));
     for (const name of ['volatile', 'persistent', 'state', 'scripts'])
@@ -113,6 +117,32 @@ ${plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTime
 
   get pnn() {
     return this.plan.pnn;
+  }
+
+  get address() {
+    return this.plan.addresses[this.pnn];
+  }
+
+  /** Drops all packets between this node and some of the networks `nodes`, `etcd` and `clients`. */
+  async cut(...networks) {
+    await this.#filter('--append', networks);
+  }
+
+  /** Undoes `cut`. */
+  async reconnect(...networks) {
+    await this.#filter('--delete', networks);
+  }
+
+  async #filter(action, networks) {
+    const peers = {
+      nodes: this.plan.addresses.filter((address) => address !== this.address),
+      etcd: ETCD_ADDRESSES,
+      clients: this.plan.clientAddress,
+    };
+    const addresses = networks.flatMap((network) => peers[network]).join();
+    const iptables = ['--target', String(this.#initPid), '--net', 'iptables', '--wait', action];
+    await runChecked('nsenter', [...iptables, 'INPUT', '--source', addresses, '--jump', 'DROP']);
+    await runChecked('nsenter', [...iptables, 'OUTPUT', '--destination', addresses, '--jump', 'DROP']);
   }
 
   /** Pulls the plug: everything on the node is gone at once. */
@@ -177,12 +207,16 @@ ${plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTime
     return this.processes().find(({ title }) => title === 'ctdb_recoverd');
   }
 
-  /** Every running helper of the lock, whichever kind; not its watchdog. */
+  /** Every running helper of the lock, whichever kind; not its watchdog or its fence. */
   helpers() {
     const [helper] = this.plan.clusterLock.replace(/^!/, '').split(' ');
     const program = this.plan.clusterLock.startsWith('!') ? (helper ?? '') : 'ctdb_mutex_fcntl_helper';
     return this.processes().filter(
-      ({ command, title }) => command.includes(program) && !title.startsWith('ctdbd') && title !== 'bash',
+      ({ command, title }) =>
+        command.includes(program) &&
+        !/-fence\b/.test(command) &&
+        !title.startsWith('ctdbd') &&
+        title !== 'bash',
     );
   }
 
