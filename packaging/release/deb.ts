@@ -52,7 +52,7 @@ function md5sums(root: string): string {
       .update(readFileSync(join(root, file)))
       .digest('hex');
   return filesIn(root)
-    .filter((file) => !file.startsWith('DEBIAN/') && `/${file}` !== CONFIG)
+    .filter((file) => !file.startsWith('DEBIAN/'))
     .map((file) => `${sum(file)}  ${file}\n`)
     .join('');
 }
@@ -61,6 +61,9 @@ function md5sums(root: string): string {
 export function buildDeb(architecture: Architecture, from: Provenance): string {
   const root = join(DIST, 'stage', `deb-${architecture.deb}`);
   layOut(root, architecture, from);
+  // The postinst copies the sample into place.
+  put(root, `/usr/share/${NAME}/etcd.sample`, readFileSync(join(root, CONFIG)));
+  rmSync(join(root, CONFIG));
   putZshCompletion(root, '/usr/share/zsh/vendor-completions');
   put(root, `${DOC}/copyright`, read('copyright'));
   put(root, `${DOC}/changelog.gz`, gzip(readFileSync(join(ROOT, 'CHANGELOG.md'))));
@@ -69,7 +72,6 @@ export function buildDeb(architecture: Architecture, from: Provenance): string {
   run('chmod', ['-R', 'u=rwX,go=rX', join(root, 'usr')]);
   run('chmod', ['0755', join(root, HELPER)]);
   put(root, 'DEBIAN/md5sums', md5sums(root));
-  put(root, 'DEBIAN/conffiles', `${CONFIG}\n`);
   put(root, 'DEBIAN/control', control(root, architecture));
   for (const script of SCRIPTS) put(root, `DEBIAN/${script}`, read(script), 0o755);
   // dpkg-deb refuses what a strict umask makes of it.

@@ -112,7 +112,9 @@ describe('the configuration that is installed', () => {
   });
 
   test('is the same in both formats', () => {
-    for (const [, root] of trees) assert.equal(readFileSync(join(root, CONFIG), 'utf8'), sampleConfig());
+    const paths = { DEB: '/usr/share/ctdb-etcd-lock/etcd.sample', RPM: CONFIG };
+    for (const [format, root] of trees)
+      assert.equal(readFileSync(join(root, paths[format]), 'utf8'), sampleConfig());
   });
 });
 

@@ -26,6 +26,7 @@ async function assertTheirs(root, theirs, manPage) {
 
 let directory = '';
 let newer = '';
+let withConffile = '';
 let broken = '';
 let brokenNewer = '';
 const ctdbDeb = (release) => join(CHECKOUT, '.cache/package', `${release}-ctdb.deb`);
@@ -33,7 +34,11 @@ const ctdbDeb = (release) => join(CHECKOUT, '.cache/package', `${release}-ctdb.d
 before(async () => {
   directory = await temporaryDirectory('deb');
   newer = await variant(directory, '99.0.1-1', (root) => {
-    appendFileSync(join(root, CONFIG), '\n# new in 99.0.1\n');
+    appendFileSync(join(root, '/usr/share/ctdb-etcd-lock/etcd.sample'), '\n# new in 99.0.1\n');
+  });
+  withConffile = await variant(directory, '1.0.0-1', (root) => {
+    writeFileSync(join(root, CONFIG), '# the sample of 1.0.0\n');
+    writeFileSync(join(root, 'DEBIAN/conffiles'), `${CONFIG}\n`);
   });
   // Cannot be unpacked: one of its files, which comes after the helper, belongs to another package. dpkg then goes back.
   const breakIt = (root) => {
@@ -101,21 +106,22 @@ for (const release of RELEASES) {
       writeFileSync(join(root.path, CONFIG), 'hosts = etcd1\n');
       const config = root.fingerprint(CONFIG);
 
-      await root.dpkg('--force-confold', '--install', newer);
+      await root.dpkg('--install', newer);
       await assertOurs(root, theirs);
       assert.equal(root.fingerprint(CONFIG), config);
 
-      await root.dpkg('--force-confold', '--install', built(DEB));
+      await root.dpkg('--install', built(DEB));
       await assertOurs(root, theirs);
       assert.equal(root.fingerprint(CONFIG), config);
       assert.equal((await root.diversions()).split('\n').length, 2);
     });
 
-    test('a configuration nobody touched is replaced by an upgrade', async () => {
+    test('an upgrade from a release with a conffile keeps the edited file and asks no question', async () => {
       await using root = Root.make(release, 'ctdb');
+      await root.dpkg('--install', withConffile);
+      writeFileSync(join(root.path, CONFIG), 'hosts = etcd1\n');
       await root.dpkg('--install', built(DEB));
-      await root.dpkg('--install', newer);
-      assert.match(root.read(CONFIG), /new in 99\.0\.1/);
+      assert.equal(root.read(CONFIG), 'hosts = etcd1\n');
     });
 
     test("an installation that fails gives ctdb's files and the configuration back", async () => {
