@@ -6,8 +6,10 @@ export const ARROWS = {
   etcd: ['cluster', 'config', 'base'],
   lock: ['cluster', 'config', 'base'],
   process: ['lock', 'base'],
-  ctdb: ['process', 'config', 'base'],
-  commands: ['ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],
+  ctdb: ['cli', 'process', 'config', 'base'],
+  cli: ['config', 'base'],
+  inspect: ['ctdb', 'process', 'lock', 'etcd', 'cluster', 'config', 'base'],
+  commands: ['inspect', 'cli', 'ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],
 };
 
 const arrows = Object.entries(ARROWS).map(([folder, targets]) => ({
@@ -26,6 +28,20 @@ const NETWORK = '^(node:)?(tls|http|http2|https|dns|dns/promises)$';
 export default {
   forbidden: [
     ...arrows,
+    {
+      name: 'no-command-imports-another',
+      comment: 'what commands share belongs in inspect, ctdb, cli, or a file directly in src/commands',
+      severity: 'error',
+      from: { path: '^src/commands/([^/]+)', pathNot: '^src/commands/run\\.ts$' },
+      to: { path: '^src/commands/[^/]+/', pathNot: '^src/commands/$1/' },
+    },
+    {
+      name: 'helper-loads-no-command',
+      comment: 'what CTDB runs has to stay short, and quick to start',
+      severity: 'error',
+      from: { path: '^src/helper\\.ts$' },
+      to: { path: '^src/(commands|inspect)/', reachable: true },
+    },
     {
       name: 'no-circle',
       comment: 'a file must not import itself by a detour',
@@ -49,9 +65,9 @@ export default {
     },
     {
       name: 'network-stays-below-the-port',
-      comment: 'TLS, HTTP and look-ups belong to src/etcd and the check of an endpoint',
+      comment: 'TLS, HTTP and look-ups belong to src/etcd and the probes in src/inspect',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/(etcd|commands/check)/' },
+      from: { path: '^src/', pathNot: '^src/(etcd|inspect)/' },
       to: { path: NETWORK, pathNot: '^src/' },
     },
     {

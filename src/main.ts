@@ -4,12 +4,12 @@
  */
 import { closeSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { parseHelperArgs } from './commands/cli.ts';
-import type { Args } from './commands/command-line.ts';
-import type { BuildInfo } from './commands/program-text.ts';
+import type { BuildInfo } from './cli/help.ts';
+import { type Invocation, parseCommandLine } from './cli/parse.ts';
+import { COMMAND_NAMES, type CommandName } from './cli/table.ts';
 import { loadConfig } from './config/loader.ts';
 import { closeInheritedDescriptors } from './process/descriptors.ts';
-import type { CommandRuntime } from './commands/commands.ts';
+import type { CommandRuntime } from './commands/run.ts';
 import { ConfigError, describeFault, SetupError, systemReason, UsageError } from './base/errors.ts';
 import { diagnosticText } from './base/diagnostic.ts';
 import type { Log } from './base/log.ts';
@@ -37,12 +37,12 @@ const STDERR = 2;
 /**
  * Runs everything except the helper's own work. The commands are loaded here, so that the helper does not load them.
  */
-async function serveAdministrator(args: Exclude<Args, { command: 'helper' }>): Promise<ExitStatus> {
+async function serveAdministrator(args: Exclude<Invocation, { command: 'helper' }>): Promise<ExitStatus> {
   if (args.command === 'version' || args.command === 'help') {
-    const { helpText, versionText } = await import('./commands/program-text.ts');
+    const { helpText, versionText } = await import('./cli/help.ts');
     return print(args.command === 'help' ? helpText(args.topic) : versionText(BUILD, process.versions));
   }
-  const { runCommand } = await import('./commands/commands.ts');
+  const { runCommand } = await import('./commands/run.ts');
   return runCommand(args, commandRuntime());
 }
 
@@ -75,7 +75,7 @@ function commandRuntime(): CommandRuntime {
 
 /** Runs the helper that CTDB starts. */
 async function serveCtdb(
-  args: Extract<Args, { command: 'helper' }>,
+  args: Extract<Invocation, { command: 'helper' }>,
   answerPipe: AnswerPipe,
   stderr: number,
 ): Promise<ExitStatus> {
@@ -89,7 +89,12 @@ async function serveCtdb(
 }
 
 /** Says why nothing was begun. The lines come before the byte: CTDB answers each byte except 0 with SIGTERM. */
-async function explain(error: unknown, log: Log, wantsPlugin: boolean): Promise<ExitStatus> {
+async function explain(
+  error: unknown,
+  log: Log,
+  command: CommandName | undefined,
+  wantsPlugin: boolean,
+): Promise<ExitStatus> {
   if (error instanceof UsageError) {
     if (wantsPlugin) {
       const { pluginLine } = await import('./commands/check/plugin.ts');
@@ -97,8 +102,8 @@ async function explain(error: unknown, log: Log, wantsPlugin: boolean): Promise<
       return EXIT.failed;
     }
     log.error(error.id, error.message);
-    const { helpText } = await import('./commands/program-text.ts');
-    for (const line of helpText().trimEnd().split('\n').slice(0, 2)) log.error('cli-usage', line);
+    const { usageLines } = await import('./cli/help.ts');
+    for (const line of usageLines(command)) log.error('cli-usage', line);
     return EXIT.usage;
   }
   if (error instanceof ConfigError || error instanceof SetupError) log.error(error.id, diagnosticText(error));
@@ -114,8 +119,8 @@ async function main(): Promise<ExitStatus> {
   const words = process.argv.slice(2);
   const wantsPlugin = words.includes('--plugin');
   const isTerminal = isatty(STDOUT);
-  const isCommand = /^(check|status|release)$/.test(words[0] ?? '');
-  const output = { isForPeople: isTerminal || wantsPlugin || isCommand, isLost: false };
+  const command = COMMAND_NAMES.find((name) => name === words[0]);
+  const output = { isForPeople: isTerminal || wantsPlugin || command !== undefined, isLost: false };
   const answer = (byte: string): void => {
     if (output.isForPeople) return;
     try {
@@ -136,13 +141,13 @@ async function main(): Promise<ExitStatus> {
   });
   endAtFaults(process, complain, answerPipe, EXIT.failed);
   try {
-    const args = parseHelperArgs(words) ?? (await import('./commands/command-line.ts')).parseArgs(words);
+    const args = parseCommandLine(words);
     output.isForPeople = args.command !== 'helper';
     if (args.command !== 'helper') return await serveAdministrator(args);
     const status = await serveCtdb(args, answerPipe, stderr);
     return output.isLost ? EXIT.failed : status;
   } catch (error) {
-    const status = await explain(error, complain, wantsPlugin);
+    const status = await explain(error, complain, command, wantsPlugin);
     answerPipe.answer(ANSWER.error);
     return status;
   }

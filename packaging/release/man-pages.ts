@@ -1,9 +1,16 @@
 /** Fills the templates of the manual pages (packaging/man) with what the code knows. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { COMMANDS, type CommandName } from '../../src/commands/options.ts';
-import { helpText } from '../../src/commands/program-text.ts';
-import { commandHelp } from '../../src/commands/help.ts';
+import { exitStatusText } from '../../src/cli/help.ts';
+import type { CommandSpec, OptionSpec } from '../../src/cli/spec.ts';
+import {
+  COMMAND_NAMES,
+  type CommandName,
+  COMMANDS,
+  LOCK_OPTIONS,
+  optionsOf,
+  PROGRAM,
+} from '../../src/cli/table.ts';
 import { type DescribedKey, DESCRIBED_KEYS, SETTABLE_OPTIONS } from './key-texts.ts';
 import { PACKAGING, VERSION } from './project.ts';
 
@@ -29,7 +36,11 @@ function argument(text: string): string {
 }
 
 /** A sentence on a line of its own, as mdoc wants them. */
-const sentences = (text: string): string[] => text.split(/(?<=[.;]) (?=[A-Z])/).map(plain);
+const sentences = (text: string): string[] =>
+  text
+    .replace(/\s+/g, ' ')
+    .split(/(?<=[.;]) (?=[A-Z])/)
+    .map(plain);
 
 function keyItem(key: DescribedKey): string[] {
   const unit = key.unit === undefined ? '' : ` Pq ${key.unit}`;
@@ -63,71 +74,41 @@ function channelOptions(): string {
   return list(SETTABLE_OPTIONS.map(([name, want]) => [`.It Ic ${argument(name)}`, plain(`Takes ${want}.`)]));
 }
 
-interface Option {
-  /** Undefined when it has only a word. */
-  readonly letter: string | undefined;
-  readonly word: string;
-  readonly value: string | undefined;
-  readonly meaning: string;
-}
-
-const sentence = (text: string): string => plain(`${text.charAt(0).toUpperCase()}${text.slice(1)}.`);
-
-/** The options as `--help` shows them. */
-export function optionsOf(help: string): Option[] {
-  const found = help.matchAll(/^ {2}(?:-(\w), )?--([\w-]+)(?: ([A-Z]+))? {2,}(.+)((?:\n {10,}.+)*)/gm);
-  return [...found].map(([, letter, word = '', value, first = '', rest = '']) => {
-    return { letter, word, value, meaning: (first + rest).replaceAll(/\s+/g, ' ') };
-  });
-}
-
-function optionItem({ letter, word, value, meaning }: Option): string[] {
-  const words = value === undefined ? `Fl \\-${plain(word)}` : `Fl \\-${plain(word)} Ns = Ns Ar ${value}`;
-  const ar = value === undefined ? '' : ` Ar ${value}`;
-  const short = letter === undefined ? '' : `Fl ${letter}${ar} , `;
-  return [`.It ${short}${words}`, sentence(meaning)];
+function optionItem([name, { short, value, help }]: [string, OptionSpec]): string[] {
+  const long = `Fl \\-${plain(name)}${value ? ` Ns = Ns Ar ${value.name}` : ''}`;
+  const letter = short ? `Fl ${short}${value ? ` Ar ${value.name}` : ''} , ` : '';
+  return [`.It ${letter}${long}`, ...sentences(`${help.charAt(0).toUpperCase()}${help.slice(1)}.`)];
 }
 
 function options(): string {
-  return list(optionsOf(helpText()).map(optionItem));
-}
-
-/** The parts of a command's help. */
-export function partsOf(help: string): { about: string; exit: string; examples: string } {
-  const [, about = '', exit = '', examples = ''] =
-    /^Usage: .*\n(?: +ctdb_etcd_lock .*\n)*\n([^]*?)\n\nOptions:\n[^]*\nExit status: ([^]*?)\n\nExamples:\n([^]*)$/.exec(
-      help,
-    ) ?? [];
-  if (about === '')
-    throw new Error(`The help of a command has another form than the manual page expects:\n${help}`);
-  const line = (text: string): string => text.replaceAll(/\s+/g, ' ');
-  return { about: line(about), exit: line(exit), examples };
+  return list(Object.entries(optionsOf(undefined)).map(optionItem));
 }
 
 function command(name: CommandName): string[] {
-  const help = commandHelp(name);
-  const { about, exit } = partsOf(help);
-  // The options that every command has are explained above.
-  const own = optionsOf(help).filter(({ letter }) => letter === undefined);
-  const usage = own
-    .map(({ word, value }) => ` Oo Fl \\-${plain(word)}${value === undefined ? '' : ` Ar ${value}`} Oc`)
-    .join('');
+  const { description, options, operand }: CommandSpec = COMMANDS[name];
+  const usage = Object.entries(options).map(([word, { value, required }]) => {
+    const option = `Fl \\-${plain(word)}${value ? ` Ar ${value.name}` : ''}`;
+    return required ? option : `Oo ${option} Oc`;
+  });
+  if (operand) usage.push(`Ar ${argument(operand.name)}${operand.repeats ? ' ...' : ''}`);
+  const explainedAbove: readonly OptionSpec[] = Object.values(LOCK_OPTIONS);
+  const own = Object.entries(options).filter(([, spec]) => !explainedAbove.includes(spec));
   return [
-    `.It Cm ${name} Oo Fl c Ar file Oc${usage}`,
-    ...sentences(about),
+    `.It Cm ${name} ${usage.join(' ')}`,
+    ...sentences(description),
     list(own.map(optionItem)),
     '.Pp',
-    ...sentences(`Exit status: ${exit}`),
+    ...sentences(exitStatusText(name)),
   ];
 }
 
 function commands(): string {
-  return list(COMMANDS.map(command));
+  return list(COMMAND_NAMES.map(command));
 }
 
 function commandExamples(): string {
-  const lines = COMMANDS.flatMap((name) => partsOf(commandHelp(name)).examples.trimEnd().split('\n'));
-  return ['.Bd -literal -offset indent', ...lines.map((line) => plain(line.trim())), '.Ed'].join('\n');
+  const lines = COMMAND_NAMES.flatMap((name) => COMMANDS[name].examples.map((line) => `${PROGRAM} ${line}`));
+  return ['.Bd -literal -offset indent', ...lines.map(plain), '.Ed'].join('\n');
 }
 
 /** The date as mdoc wants it. */
@@ -164,6 +145,7 @@ export function manPage(page: Page, epoch: number): string {
     MEANINGLESS_KEYS: meaninglessKeys,
     CHANNEL_OPTIONS: channelOptions,
     OPTIONS: options,
+    COMMAND_NAMES: () => COMMAND_NAMES.join(' | '),
     COMMANDS: commands,
     COMMAND_EXAMPLES: commandExamples,
   };

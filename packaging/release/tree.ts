@@ -14,6 +14,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { DROP_IN_FILES } from '../../src/ctdb/drop-in.ts';
 import type { Architecture } from './architecture.ts';
+import { bashCompletion, zshCompletion } from './completions.ts';
 import { manPage, PAGES } from './man-pages.ts';
 import { CONFIG, HELPER, NAME, PACKAGING, ROOT, type Provenance } from './project.ts';
 import { sampleConfig } from './sample-config.ts';
@@ -54,7 +55,7 @@ export function gzip(text: string | Buffer): Buffer {
 /** The completion for zsh, which looks for it in a directory of each distribution's own. */
 export function putZshCompletion(root: string, directory: string): void {
   const name = `_${basename(HELPER)}`;
-  put(root, `${directory}/${name}`, readFileSync(join(PACKAGING, 'completion', name)));
+  put(root, `${directory}/${name}`, zshCompletion());
 }
 
 export function put(root: string, path: string, data: string | Buffer, mode = 0o644): void {
@@ -83,7 +84,7 @@ export function layOut(root: string, architecture: Architecture, from: Provenanc
     put(root, `${DOC}/examples/${name}`, readFileSync(join(EXAMPLES, name)));
   mkdirSync(join(root, dirname(COMMAND)), { recursive: true });
   symlinkSync(relative(dirname(COMMAND), HELPER), join(root, COMMAND));
-  put(root, BASH_COMPLETION, readFileSync(join(PACKAGING, 'completion', `${basename(HELPER)}.bash`)));
+  put(root, BASH_COMPLETION, bashCompletion());
   const all = components();
   put(root, `${DOC}/THIRD-PARTY-LICENSES.gz`, gzip(licenceTexts(all)));
   put(root, `${DOC}/sbom.spdx.json.gz`, gzip(billOfMaterials(all, architecture.binary, from)));

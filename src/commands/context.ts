@@ -1,14 +1,11 @@
-import type { Clock } from '../base/clock.ts';
-import type { Output } from './output.ts';
-import type { LocalHost } from '../lock/local-host.ts';
-import type { RunCommand } from '../base/command.ts';
+import { whenAborted } from '../base/clock.ts';
+import { type Diagnostic, diagnosticLine } from '../base/diagnostic.ts';
+import { EtcdError, etcdErrorText } from '../base/errors.ts';
+import type { Output } from '../cli/output.ts';
+import type { System } from '../inspect/system.ts';
 
-/** What a command needs of the system. `main.ts` passes the real one, tests pass another. */
-export interface CommandContext {
-  readonly clock: Clock;
-  readonly host: LocalHost;
-  readonly run: RunCommand;
-  readonly env: Readonly<Record<string, string | undefined>>;
+/** What a command may use: the machine, and the terminal. */
+export interface CommandContext extends System {
   /** Where the result is written. */
   readonly out: Output;
   /** Where warnings, failures and progress are written. */
@@ -26,3 +23,24 @@ export interface CommandContext {
  * not be written.
  */
 export type CommandStatus = 0 | 1 | 2 | 3;
+
+/** A failure with its remedy and identifier, and with the endpoint if it is one of etcd. */
+export function failureLine(failure: Diagnostic): string {
+  return failure instanceof EtcdError ? `${etcdErrorText(failure)} [${failure.id}]` : diagnosticLine(failure);
+}
+
+/** Prints warnings on standard error. */
+export function warnOn({ err }: CommandContext): (warning: Diagnostic) => void {
+  return (warning) => {
+    err.write(`Warning: ${diagnosticLine(warning)}\n`);
+  };
+}
+
+/** Lets Ctrl-C end a command at once. Only for commands that have nothing to undo. */
+export function unlessInterrupted(
+  running: Promise<CommandStatus>,
+  { interrupted }: CommandContext,
+  otherwise: CommandStatus = 2,
+): Promise<CommandStatus> {
+  return Promise.race([running, whenAborted(interrupted).then(() => otherwise)]);
+}

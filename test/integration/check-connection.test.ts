@@ -7,7 +7,7 @@ import { createSecureServer, createServer } from 'node:http2';
 import { createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { explainConnection } from '../../src/commands/check/connection.ts';
+import { explainConnection } from '../../src/inspect/connection.ts';
 import { Authority, joinFiles } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';

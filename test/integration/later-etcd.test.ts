@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { EtcdError } from '../../src/base/errors.ts';
-import { lookAt } from '../../src/commands/check/endpoint-look.ts';
+import { lookAt } from '../../src/inspect/endpoint.ts';
 import { makeAdminMembers } from '../../src/etcd/admin-client.ts';
 import { lookForV2Lock } from '../../src/etcd/v2-lock.ts';
 import { makeRealClock } from '../../src/process/real-clock.ts';

@@ -2,7 +2,7 @@
 // test/conformance/names.test.ts has the packed helper and a name server that fails.
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { explainConnection } from '../../src/commands/check/connection.ts';
+import { explainConnection } from '../../src/inspect/connection.ts';
 import { makeMembers } from '../../src/etcd/make-members.ts';
 import { withEndpoints } from '../../src/etcd/srv.ts';
 import { Authority } from '../support/certificates.ts';

@@ -2,10 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { manPage, optionsOf, PAGES, partsOf } from '../../packaging/release/man-pages.ts';
-import { COMMANDS } from '../../src/commands/options.ts';
-import { helpText } from '../../src/commands/program-text.ts';
-import { commandHelp } from '../../src/commands/help.ts';
+import { manPage, PAGES } from '../../packaging/release/man-pages.ts';
+import { COMMAND_NAMES, COMMANDS, optionsOf } from '../../src/cli/table.ts';
 import { DESCRIBED_KEYS, SETTABLE_OPTIONS } from '../../packaging/release/key-texts.ts';
 import { EXIT } from '../../src/lock/lifecycle.ts';
 import { ANSWER } from '../../src/lock/answer-pipe.ts';
@@ -113,30 +111,12 @@ describe('ctdb-etcd-event(7)', () => {
 });
 
 describe('ctdb_etcd_lock(8)', () => {
-  test('explains every option that --help shows', () => {
-    const page = textOf('ctdb_etcd_lock.8');
-    const options = optionsOf(helpText());
-    const shownByHelp = [...helpText().matchAll(/^ {2}-[-\w]/gm)];
-    assert.equal(options.length, shownByHelp.length);
-    for (const { letter = '', word, meaning } of options) {
-      assert.ok(page.includes(`-${letter}`) && page.includes(`--${word}`), word);
-      assert.ok(page.includes(meaning.slice(1)), `${word}: ${meaning}`);
-    }
-  });
-
-  test('explains every command, its options and its exit statuses', () => {
-    const page = textOf('ctdb_etcd_lock.8');
-    for (const name of COMMANDS) {
-      const { about, exit } = partsOf(commandHelp(name));
-      assert.ok(page.includes(about), about);
-      assert.ok(page.includes(`Exit status: ${exit}`), exit);
-      const options = optionsOf(commandHelp(name));
-      assert.equal(options.length, [...commandHelp(name).matchAll(/^ {2}-[-\w]/gm)].length);
-      for (const { word, meaning } of options) {
-        assert.ok(page.includes(`--${word}`), word);
-        if (!['config', 'help'].includes(word)) assert.ok(page.includes(meaning.slice(1)), meaning);
-      }
-    }
+  test('explains every command, its exit statuses, and every option', () => {
+    const has = (text) => assert.ok(textOf('ctdb_etcd_lock.8').includes(text.replace(/\s+/g, ' ')), text);
+    for (const { description, exitStatus } of Object.values(COMMANDS)) [description, exitStatus].forEach(has);
+    for (const command of [undefined, ...COMMAND_NAMES])
+      for (const [name, { help }] of Object.entries(optionsOf(command)))
+        [`--${name}`, help.slice(1)].forEach(has);
   });
 
   test('lists every answer byte and every exit status, and no other', () => {

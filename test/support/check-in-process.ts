@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { commandCheck } from '../../src/commands/check/check.ts';
+import { run } from '../../src/commands/check/check.ts';
 import { makeRealClock } from '../../src/process/real-clock.ts';
 import { temporaryDirectory } from './processes.ts';
 
@@ -34,8 +34,8 @@ export class CheckedNode {
   async check(configFile) {
     let text = '';
     const out = { write: (more) => (text += more), isTerminal: false, hasColor: false };
-    await commandCheck(
-      { configFile, given: { name: undefined, clusterId: undefined }, json: true, plugin: undefined },
+    await run(
+      { options: { config: configFile, json: true } },
       {
         clock: makeRealClock(),
         host: { hostName: 'node1' },

@@ -9,11 +9,12 @@ import { CheckReport, statusOf } from './report.ts';
 import { checkSelinux } from './selinux.ts';
 import { checkReach, checkSameCluster } from './stores.ts';
 import { checkTlsFiles } from './tls.ts';
-import { certificatesOf } from '../certificates.ts';
-import type { CommandArgs } from '../command-line.ts';
-import { choiceOf, readCtdbConf } from '../ctdb-conf.ts';
-import { findEndpoints } from '../setup.ts';
-import type { CommandStatus, CommandContext } from '../context.ts';
+import { certificatesOf } from '../../inspect/tls/expiry.ts';
+import { type Args, choiceOf } from '../../cli/table.ts';
+import { withLockString } from '../../ctdb/lock-string.ts';
+import { readCtdbConf } from '../../ctdb/conf.ts';
+import { findEndpoints } from '../../inspect/lock.ts';
+import { type CommandContext, type CommandStatus, unlessInterrupted } from '../context.ts';
 import type { Endpoint } from '../../config/config.ts';
 import { SetupError } from '../../base/errors.ts';
 import { makeAdminMembers } from '../../etcd/admin-client.ts';
@@ -33,17 +34,23 @@ interface CheckRun {
  * Tests everything that the lock needs.
  * @returns 0 all is well, 1 the lock works but there are warnings, 2 not ready; as a plugin also 3, unknown
  */
-export async function commandCheck(args: CommandArgs, context: CommandContext): Promise<CommandStatus> {
-  const report = new CheckReport(context.out, context.err, args.json || args.pluginLimitMs !== undefined);
+export function run(args: Args<'check'>, context: CommandContext): Promise<CommandStatus> {
+  return unlessInterrupted(check(args, context), context, args.options.plugin ? 3 : 2);
+}
+
+async function check(args: Args<'check'>, context: CommandContext): Promise<CommandStatus> {
+  const report = new CheckReport(context.out, context.err, args.options.json || args.options.plugin);
   const facts = new CheckFacts();
   const examineAll = (onlyReads: boolean): Promise<void> =>
     examine(args, { context, report, facts, onlyReads });
-  if (args.pluginLimitMs !== undefined)
-    return checkAsPlugin(args.pluginLimitMs, context, report, facts, () => examineAll(true));
+  if (args.options.plugin)
+    return checkAsPlugin((args.options.timeout ?? 10) * 1_000, context, report, facts, () =>
+      examineAll(true),
+    );
   await examineAll(false);
   report.progress('');
   const status = statusOf(report);
-  if (args.json) {
+  if (args.options.json) {
     const verdict = (['ok', 'warnings', 'broken'] as const)[status];
     const results = report.findings.map((finding) => ({ ...finding, remedy: finding.remedy ?? null }));
     context.out.write(`${JSON.stringify({ verdict, results }, undefined, 2)}\n`);
@@ -52,10 +59,14 @@ export async function commandCheck(args: CommandArgs, context: CommandContext): 
 }
 
 /** Tests the configuration, then etcd, then CTDB and SELinux. */
-async function examine(args: CommandArgs, run: CheckRun): Promise<void> {
+async function examine(args: Args<'check'>, run: CheckRun): Promise<void> {
   const { context, report } = run;
-  const ctdb = await readCtdbConf(context);
-  const checked = await checkConfig(choiceOf(args, ctdb, context), context, report);
+  const ctdb = await readCtdbConf(context.run, context.env);
+  const checked = await checkConfig(
+    withLockString(choiceOf(args.options), ctdb.lock, context.env),
+    context,
+    report,
+  );
   const clusterId = checked === undefined ? undefined : await checkEtcd(checked, run);
   report.progress('asking CTDB and SELinux');
   await checkCtdb(ctdb, { checked, clusterId, view: run.facts.view }, context, report);

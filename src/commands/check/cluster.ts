@@ -1,7 +1,7 @@
-import type { SeenEndpoint } from './endpoint-look.ts';
+import type { SeenEndpoint } from '../../inspect/endpoint.ts';
 import { checkMembership, firstOf, hex, unread } from './members.ts';
 import type { CheckReport } from './report.ts';
-import { limited } from './time.ts';
+import { limited } from '../../inspect/call.ts';
 import type { CommandContext } from '../context.ts';
 import type { Config } from '../../config/config.ts';
 import { EtcdError } from '../../base/errors.ts';

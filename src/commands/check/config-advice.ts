@@ -1,4 +1,4 @@
-import { nameOfCharacter } from './character.ts';
+import { nameOfCharacter } from '../../base/character.ts';
 import type { ConfigError } from '../../base/errors.ts';
 import type { Notice } from '../../base/log.ts';
 import { quote } from '../../base/quote.ts';

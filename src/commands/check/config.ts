@@ -3,7 +3,7 @@ import { ConfigError, SetupError } from '../../base/errors.ts';
 import type { Config } from '../../config/config.ts';
 import { type ConfigChoice, configPathOf, loadConfig } from '../../config/loader.ts';
 import { findLockName, nameInSmbConf } from '../../config/lock-name.ts';
-import { shellWord } from '../shell-word.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { timingOf } from '../../config/timing.ts';
 import { lockDirectory } from '../../lock/lock-key.ts';
 import type { CommandContext } from '../context.ts';

@@ -1,8 +1,9 @@
 import { FileError, readFileInTime } from '../../base/read-file.ts';
 import type { CommandContext } from '../context.ts';
-import { askCtdbConfig, type CtdbConf, PROGRAM } from '../ctdb-conf.ts';
-import { ctdbLeader } from '../ctdb-leader.ts';
-import { describeContender } from '../status-text.ts';
+import { PROGRAM } from '../../cli/table.ts';
+import { askCtdbConfig, type CtdbConf } from '../../ctdb/conf.ts';
+import { ctdbLeader } from '../../ctdb/leader.ts';
+import { describeContender } from '../contender.ts';
 import { checkLockLine, identityLine, isThisLock, type KnownLock } from './lock-line.ts';
 import type { CheckReport } from './report.ts';
 
@@ -69,7 +70,7 @@ async function reportUnset(
     const half = `"${path}" has a section without its "]", or a line that begins with "=": CTDB stops reading there, ${without}`;
     report.problem('ctdb-dropped', half, 'correct that line');
   } else {
-    const complaints = (await askCtdbConfig(context, 'validate'))?.complaints ?? [];
+    const complaints = (await askCtdbConfig(context.run, 'validate'))?.complaints ?? [];
     const release = option === 'recovery lock' ? '; up to CTDB 4.15 its name is recovery lock' : '';
     const why = complaints.find((one) => /lock/i.test(one)) ?? 'no option of that name';
     report.problem(

@@ -1,11 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { Look } from './endpoint-look.ts';
+import type { Look } from '../../inspect/endpoint.ts';
 import type { CheckReport } from './report.ts';
-import { formatLatency } from './time.ts';
-import { commonNameIn, nameInLine } from './tls/certificate.ts';
+import { formatLatency } from '../../inspect/call.ts';
+import { commonNameIn, nameInLine } from '../../inspect/tls/certificate.ts';
 import { daysLeft, reportDaysLeft } from './tls.ts';
-import { formatDuration } from '../output.ts';
+import { formatDuration } from '../../cli/output.ts';
 import type { Config } from '../../config/config.ts';
 import type { MemberStatus } from '../../etcd/admin.ts';
 

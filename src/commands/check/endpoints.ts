@@ -1,12 +1,12 @@
 import type { CheckedConfig } from './config.ts';
-import { lookAt, type SeenEndpoint } from './endpoint-look.ts';
+import { lookAt, type SeenEndpoint } from '../../inspect/endpoint.ts';
 import type { CheckReport } from './report.ts';
 import { reportSeen } from './endpoint-reports.ts';
 import type { CommandContext } from '../context.ts';
 import { EtcdError } from '../../base/errors.ts';
 import type { AdminMember } from '../../etcd/admin.ts';
-import { certificatesShown } from '../certificates.ts';
-import { untrustedCertificates } from './connection.ts';
+import { certificatesShown } from '../../inspect/tls/expiry.ts';
+import { untrustedCertificates } from '../../inspect/connection.ts';
 import { explain } from './explain.ts';
 import type { CheckFacts } from './plugin.ts';
 

@@ -2,7 +2,7 @@ import type { EtcdError } from '../../base/errors.ts';
 import type { Endpoint } from '../../config/config.ts';
 import { CHECK } from '../../etcd/errors.ts';
 import type { CheckedConfig } from './config.ts';
-import { explainConnection } from './connection.ts';
+import { explainConnection } from '../../inspect/connection.ts';
 import { explainLogin } from './login.ts';
 
 /** What went wrong, with its entry in docs/failure-guide.md. */

@@ -1,13 +1,14 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { ConfigError, SetupError } from '../../base/errors.ts';
-import { clusterIdText } from '../../base/ids.ts';
 import type { Notice } from '../../base/log.ts';
 import { nearest } from '../../base/nearest.ts';
 import type { CommandContext } from '../context.ts';
-import { type CtdbConf, fileOf, helperArgsOf, PROGRAM, wordsOf } from '../ctdb-conf.ts';
+import { PROGRAM } from '../../cli/table.ts';
+import { formatLockString, helperConfigPath, parseLockString } from '../../ctdb/lock-string.ts';
+import type { CtdbConf } from '../../ctdb/conf.ts';
 import type { SettledView } from './lock.ts';
-import { nameLock } from '../setup.ts';
+import { nameLock } from '../../inspect/lock.ts';
 import type { CheckedConfig } from './config.ts';
 import { checkProgram } from './program.ts';
 import type { CheckReport } from './report.ts';
@@ -26,22 +27,20 @@ export interface KnownLock {
  * cluster are unknown: a line without them would not protect the lock.
  */
 export function identityLine({ checked, clusterId }: KnownLock, lock: string): string | undefined {
-  const [program = ''] = wordsOf(lock);
-  const args = helperArgsOf(lock);
-  const kept = args === undefined || 'mistake' in args ? undefined : args;
+  const parsed = parseLockString(lock);
+  const kept = parsed.kind === 'helper' ? parsed.choice : undefined;
   const id = clusterId ?? kept?.given.clusterId;
   if (checked === undefined || id === undefined) return undefined;
-  return [
-    args === undefined ? `!/usr/libexec/ctdb/${PROGRAM}` : `!${program}`,
-    `--name ${checked.name} --cluster-id ${clusterIdText(id)}`,
-    ...(kept?.configFile === undefined ? [] : ['-c', kept.configFile]),
-    ...(kept === undefined || kept.verbosity === 0 ? [] : [`-${'v'.repeat(kept.verbosity)}`]),
-  ].join(' ');
+  return formatLockString(
+    { configFile: undefined, verbosity: 0, ...kept, given: { name: checked.name, clusterId: id } },
+    parsed.kind === 'helper' || parsed.kind === 'invalid' ? parsed.program : undefined,
+  );
 }
 
 /** What is wrong with a lock string as it is written. */
 function faultIn(lock: string): Notice | undefined {
-  const [program = ''] = wordsOf(lock);
+  const args = parseLockString(lock);
+  const program = args.kind === 'file' ? '' : args.program;
   const quotes = /["'\u2018-\u201f]/.exec(lock);
   if (program === '') {
     const separately = 'on each node separately';
@@ -53,8 +52,7 @@ function faultIn(lock: string): Notice | undefined {
     const [file = ''] = lock.split(/[ \t]/, 1);
     return { id: 'ctdb-bang', text: `the "!" is missing: CTDB would lock the file "${file}" ${separately}` };
   }
-  const args = helperArgsOf(lock);
-  if (args === undefined) {
+  if (args.kind === 'otherHelper') {
     const isMeant =
       nearest(program.replace(/.*\//, ''), [PROGRAM]) !== undefined || /etcd[-_]?lock/i.test(lock);
     const text = !program.startsWith('/')
@@ -80,11 +78,11 @@ function faultIn(lock: string): Notice | undefined {
 
 /** True when CTDB's helper takes the lock that this `check` looks at. */
 export function isThisLock(lock: string, { checked }: KnownLock, context: CommandContext): boolean {
-  const args = helperArgsOf(lock);
-  if (args === undefined || 'mistake' in args) return false;
+  const args = parseLockString(lock);
+  if (args.kind !== 'helper') return false;
   const ours = checked?.config.file;
-  const isSameFile = ours === undefined || fileOf(args, context) === resolve(ours);
-  return isSameFile && (args.given.name ?? checked?.name) === checked?.name;
+  const isSameFile = ours === undefined || helperConfigPath(args.choice, context.env) === resolve(ours);
+  return isSameFile && (args.choice.given.name ?? checked?.name) === checked?.name;
 }
 
 /**
@@ -104,20 +102,20 @@ export async function checkLockLine(
     report.problem(fault.id, `"${path}": ${option}: ${fault.text}`, remedy);
     return false;
   }
-  const [program = ''] = wordsOf(lock);
-  const args = helperArgsOf(lock);
-  if (args === undefined || 'mistake' in args) {
+  const args = parseLockString(lock);
+  const program = args.kind === 'file' ? '' : args.program;
+  if (args.kind !== 'helper') {
     const where = program === '' ? 'in the file' : 'with';
     const text = `"${path}" is not migrated yet: CTDB keeps its lock ${where} ${lock}`;
     report.warning('ctdb-other', text, `with CTDB stopped on all nodes, ${remedy}`);
     return false;
   }
   if (!checkProgram(program, report)) return false;
-  const theirs = fileOf(args, context);
+  const theirs = helperConfigPath(args.choice, context.env);
   const ours = checked?.config.file;
   if (ours !== undefined && theirs !== resolve(ours)) {
     try {
-      const { directory } = await nameLock({ ...args, configFile: theirs }, context);
+      const { directory } = await nameLock({ ...args.choice, configFile: theirs }, context);
       const same = directory === checked?.directory ? 'the same lock' : directory.slice(0, -1);
       const text = `the helper that CTDB runs reads "${theirs}", which selects ${same}, and this check reads "${ours}"`;
       report.note('ctdb-file', text);
@@ -128,7 +126,7 @@ export async function checkLockLine(
       return false;
     }
   }
-  const { name, clusterId } = args.given;
+  const { name, clusterId } = args.choice.given;
   const lacking = [name === undefined && '--name', clusterId === undefined && '--cluster-id'].filter(
     (one) => one !== false,
   );

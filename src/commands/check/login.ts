@@ -1,9 +1,9 @@
 import type { EtcdError } from '../../base/errors.ts';
 import type { Config } from '../../config/config.ts';
-import { shellWord } from '../shell-word.ts';
-import { Cause } from './cause.ts';
-import { commonNameIn } from './tls/certificate.ts';
-import { loadTls } from './tls/tls-files.ts';
+import { shellWord } from '../../base/shell-word.ts';
+import { Cause } from '../../inspect/cause.ts';
+import { commonNameIn } from '../../inspect/tls/certificate.ts';
+import { loadTls } from '../../inspect/tls/tls-files.ts';
 
 /**
  * Why the member refuses the user of the configuration: that of the login or of the client certificate.

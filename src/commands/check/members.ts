@@ -1,6 +1,6 @@
 import type { CheckReport } from './report.ts';
-import type { SeenEndpoint } from './endpoint-look.ts';
-import { limited } from './time.ts';
+import type { SeenEndpoint } from '../../inspect/endpoint.ts';
+import { limited } from '../../inspect/call.ts';
 import type { CommandContext } from '../context.ts';
 import type { Config } from '../../config/config.ts';
 import { EtcdError } from '../../base/errors.ts';

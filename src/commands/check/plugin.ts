@@ -1,8 +1,8 @@
-import { certificatesShown, type CertificateEnd } from '../certificates.ts';
+import { certificatesShown, type CertificateEnd } from '../../inspect/tls/expiry.ts';
 import type { CommandStatus, CommandContext } from '../context.ts';
-import { printable } from '../output.ts';
-import { describeContender } from '../status-text.ts';
-import type { Look } from './endpoint-look.ts';
+import { printable } from '../../cli/output.ts';
+import { describeContender } from '../contender.ts';
+import type { Look } from '../../inspect/endpoint.ts';
 import type { SettledView } from './lock.ts';
 import { statusOf, type CheckReport, type Finding } from './report.ts';
 import { daysLeft, SHORT_DAYS } from './tls.ts';

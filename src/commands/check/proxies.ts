@@ -4,7 +4,7 @@ import type { Member } from '../../cluster/member.ts';
 import { newLeaseId } from '../../lock/lease-id.ts';
 import type { CommandContext } from '../context.ts';
 import type { CheckReport } from './report.ts';
-import { limited } from './time.ts';
+import { limited } from '../../inspect/call.ts';
 
 // A balancer that takes turns shows its second member at the second question. The others are for one that chooses at
 // random.

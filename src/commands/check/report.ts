@@ -1,4 +1,4 @@
-import { fillLines, paint, printable, type Output, type Style } from '../output.ts';
+import { fillLines, paint, printable, type Output, type Style } from '../../cli/output.ts';
 
 /** The result for one thing that was checked. */
 export type Verdict = 'ok' | 'note' | 'warning' | 'problem';

@@ -5,10 +5,10 @@ import type { AdminMember, ListedMember } from '../../etcd/admin.ts';
 import { isShared } from '../../etcd/is-shared.ts';
 import { newLeaseId } from '../../lock/lease-id.ts';
 import type { CommandContext } from '../context.ts';
-import type { SeenEndpoint } from './endpoint-look.ts';
+import type { SeenEndpoint } from '../../inspect/endpoint.ts';
 import { hex } from './members.ts';
 import type { CheckReport } from './report.ts';
-import { limited } from './time.ts';
+import { limited } from '../../inspect/call.ts';
 
 // The raft leader answers questions about a lease. A follower that granted it can apply the grant some milliseconds
 // before the leader does.

@@ -1,10 +1,10 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Config } from '../../config/config.ts';
 import { readContext } from '../../etcd/tls.ts';
-import { Cause } from './cause.ts';
+import { Cause } from '../../inspect/cause.ts';
 import type { CheckReport } from './report.ts';
-import { faultOf, nameInLine, type Role } from './tls/certificate.ts';
-import { loadTls, type LoadedTls } from './tls/tls-files.ts';
+import { faultOf, nameInLine, type Role } from '../../inspect/tls/certificate.ts';
+import { loadTls, type LoadedTls } from '../../inspect/tls/tls-files.ts';
 
 const DAY_MS = 86_400_000;
 // Two weeks are enough for a renewal by hand. Automatic renewals come earlier.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { CheckReport } from '../../../src/commands/check/report.ts';
-import { fillLines } from '../../../src/commands/output.ts';
+import { fillLines } from '../../../src/cli/output.ts';
 
 const REMEDY = 'check that etcd runs there';
 
@@ -42,7 +42,7 @@ void describe('a line of check', () => {
 
   test('has its identifier dim, wherever the line is broken', () => {
     for (let columns = 63; columns < 110; columns += 1)
-      assert.ok(written(columns, true).endsWith('\u001b[2m[net-refused]\u001b[0m\n'));
+      assert.ok(written(columns, true).endsWith('\u001b[2m[net-refused]\u001b[22m\n'));
   });
 });
 

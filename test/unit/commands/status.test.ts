@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ctdbLeader, withPnn } from '../../../src/commands/ctdb-leader.ts';
-import { viewLock } from '../../../src/commands/lock-view.ts';
+import { ctdbLeader } from '../../../src/ctdb/leader.ts';
+import { viewLock, withPnn } from '../../../src/inspect/lock-view.ts';
 
 const DIRECTORY = '/_locks/_ctdb/FILES/';
 
@@ -32,17 +32,17 @@ test('the time of a lease is unknown while a new raft leader has not set its end
 });
 
 test('CTDB without a leader is told from one that does not run', async () => {
-  assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 3 leader': '2\n' })), { kind: 'leader', pnn: 2 });
-  assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 3 recmaster': '2\n' })), { kind: 'leader', pnn: 2 });
-  assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 3 pnn': '0\n' })), { kind: 'none' });
+  assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 4 leader': '2\n' })), { kind: 'leader', pnn: 2 });
+  assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 4 recmaster': '2\n' })), { kind: 'leader', pnn: 2 });
+  assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 4 pnn': '0\n' })), { kind: 'none' });
   assert.deepEqual(await ctdbLeader(runs({})), { kind: 'silent' });
 });
 
 test('CTDB tells the number of the holder: by the address of its host, or the own one', async () => {
   const record = { host: 'fs2', pid: 1, start_ticks: 1, ttl: 9, refresh: 2, boot_id: '', namespaces: '' };
   const run = runs({
-    'ctdb -T 3 pnn': '0\n',
-    'ctdb -T 3 -X listnodes': '|0|10.0.0.1|\n|1|10.0.0.2|\n',
+    'ctdb -T 4 pnn': '0\n',
+    'ctdb -T 4 -X listnodes': '|0|10.0.0.1|\n|1|10.0.0.2|\n',
     'getent ahosts fs2': '10.0.0.2 STREAM fs2\n10.0.0.2 DGRAM\n',
   });
   const pnn = async (values, ownHost) =>

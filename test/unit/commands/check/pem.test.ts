@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { pemBlocks } from '../../../../src/commands/check/tls/pem.ts';
+import { pemBlocks } from '../../../../src/inspect/tls/pem.ts';
 
 const block = (label, body = 'AAAA') => `-----BEGIN ${label}-----\n${body}\n-----END ${label}-----`;
 const CERTIFICATE = block('CERTIFICATE');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { loadTls } from '../../../../src/commands/check/tls/tls-files.ts';
+import { loadTls } from '../../../../src/inspect/tls/tls-files.ts';
 import { Authority, encryptKey, joinFiles } from '../../../support/certificates.ts';
 import { runChecked, temporaryDirectory } from '../../../support/processes.ts';
 import { NO_TLS_KEYS } from '../../../support/tls-config.ts';

@@ -1,0 +1,127 @@
+/**
+ * The folder `cli` has the command line and the terminal. This file lists all commands and options. Parsing, `--help`, the
+ * manual page and the completions come from it. The helper loads it too, so it imports no command.
+ */
+import type { Verbosity } from '../base/log.ts';
+import { KEYS } from '../config/keys.ts';
+import type { ConfigChoice } from '../config/loader.ts';
+import { type CommandSpec, integer, path, type Values } from './spec.ts';
+
+export const PROGRAM = 'ctdb_etcd_lock';
+
+/** The options that select a lock. A command takes those that it is not given from the lock string in ctdb.conf. */
+export const LOCK_OPTIONS = {
+  config: {
+    short: 'c',
+    value: path('FILE'),
+    id: 'cli-config',
+    help: 'read FILE instead of $CTDB_BASE/etcd, which is /etc/ctdb/etcd by default',
+  },
+  name: {
+    value: { ...KEYS.netbios_name, name: 'NAME' },
+    id: 'cli-identity',
+    help: 'name of the lock; refuse a configuration with another name',
+  },
+  'cluster-id': {
+    value: { ...KEYS.expected_cluster_id, name: 'ID' },
+    id: 'cli-identity',
+    help: 'ID of the etcd cluster; refuse every other cluster',
+  },
+} as const;
+
+/** The configuration and the lock that the options select. */
+export function choiceOf(options: Values<typeof LOCK_OPTIONS>, verbosity = 0): ConfigChoice {
+  return {
+    configFile: options.config,
+    given: { name: options.name, clusterId: options['cluster-id'] },
+    verbosity: Math.min(verbosity, 3) as Verbosity,
+  };
+}
+
+/** The options of the helper, which CTDB starts without a command. */
+export const HELPER_OPTIONS = {
+  ...LOCK_OPTIONS,
+  verbose: {
+    short: 'v',
+    repeats: true,
+    help: 'print more on standard error: -v events, -vv details, -vvv every call',
+  },
+  version: { short: 'V', help: 'show the versions and exit' },
+} as const;
+
+export const COMMANDS = {
+  check: {
+    summary: 'test the configuration, etcd and CTDB, and say what to fix',
+    description: `Reads the configuration as the helper does and tests everything that the lock needs: host names,
+      connections, TLS, authentication, permissions, the etcd members with their versions and alarms, the timing, and
+      the setup of CTDB on this node. Each problem is printed with its remedy. A held lock is not disturbed.`,
+    failure: 'Cannot check',
+    options: {
+      ...LOCK_OPTIONS,
+      json: { excludes: ['plugin'], id: 'cli-watching', help: 'print the results as JSON' },
+      plugin: {
+        help: 'print one line with performance data for Nagios or Icinga; only read, and exit with 3 when the state is unknown',
+      },
+      timeout: {
+        value: integer('SECONDS', 1, 60), // Nagios and Icinga kill a plugin after 60 s
+        requires: 'plugin',
+        id: 'cli-watching',
+        help: 'with --plugin: timeout from 1 to 60 s, 10 by default',
+      },
+    },
+    exitStatus: '0 all is well, 1 the lock works, with warnings, 2 not ready',
+    examples: [
+      'check',
+      'check -c /root/etcd.new     # before a change',
+      `check --json | jq '.results[] | select(.verdict != "ok")'`,
+      'check --plugin --timeout 20',
+    ],
+  },
+  status: {
+    summary: 'show the holder of the lock',
+    description: `Shows the holder of the lock, since when, how much time the lease has left, who waits for the lock,
+      and whether the leader of CTDB is the holder's node.`,
+    failure: 'Cannot find the holder of the lock',
+    options: {
+      ...LOCK_OPTIONS,
+      json: { help: 'print JSON; with --watch one line for each change' },
+      openmetrics: {
+        excludes: ['json', 'watch'],
+        id: 'cli-watching',
+        help: 'print metrics of the lock, of each member and of each certificate for Prometheus',
+      },
+      watch: { help: 'print a line for each change, until Ctrl-C' },
+    },
+    exitStatus: '0 the lock is held, 1 it is free, 2 the state is unknown',
+    examples: ['status', 'status --watch', 'status --json | jq -r .holder.host', 'status --openmetrics'],
+  },
+  release: {
+    summary: 'take the lock away from its holder',
+    description: `Shows the holder of the lock, asks for confirmation, and deletes the key of this holder. Deletes nothing
+      if the holder has changed in the meantime. The holder notices within milliseconds, or with its next renewal when
+      its etcd member hangs, and CTDB elects a new leader. A holder that cannot reach etcd goes on beside the new one
+      for up to 7.5 s (with lock_ttl = 9), which is a split brain: wait until its lease has expired instead.`,
+    failure: 'Cannot release the lock',
+    options: { ...LOCK_OPTIONS, force: { help: 'do not ask' } },
+    exitStatus: '0 the key was deleted, 1 nothing was changed, 2 the state is unknown',
+    examples: ['release', 'release --force'],
+  },
+} as const satisfies Record<string, CommandSpec>;
+
+export type CommandName = keyof typeof COMMANDS;
+export const COMMAND_NAMES = Object.keys(COMMANDS) as CommandName[];
+
+/** The parsed command line of a command. */
+export type Args<Name extends CommandName = CommandName> = {
+  [One in Name]: {
+    readonly command: One;
+    readonly options: Values<(typeof COMMANDS)[One]['options']>;
+    readonly operands: readonly string[];
+  };
+}[Name];
+
+/** All options of a command, or of the helper. */
+export function optionsOf(command: CommandName | undefined): CommandSpec['options'] {
+  const own = command === undefined ? HELPER_OPTIONS : COMMANDS[command].options;
+  return { ...own, help: { short: 'h', help: 'show the help and exit' } };
+}

@@ -1,0 +1,159 @@
+import { certificatesShown, type CertificateEnd } from '../../inspect/tls/expiry.ts';
+import type { Look } from '../../inspect/endpoint.ts';
+import type { CtdbLeader } from '../../ctdb/leader.ts';
+import { type LockView, leaseText } from '../../inspect/lock-view.ts';
+import { printable } from '../../cli/output.ts';
+import { agrees } from './text.ts';
+
+/**
+ * The metrics, without the prefix of their names. The names are an interface and do not change; docs/operations.md lists
+ * them. A name ends in its unit; without one the value is a count, or 0 or 1.
+ */
+const HELP = {
+  build_info: 'The version of the program, and the lock that it is configured for.',
+  up: '1 when a member of etcd answered the question about the lock, 0 when none answered.',
+  status_duration_seconds: 'Time that it took to ask.',
+  held: '1 when somebody holds the lock.',
+  held_by_this_node: '1 when the holder runs on this node.',
+  holder_info: 'The holder of the lock. The labels are empty when another program holds it.',
+  held_since_timestamp_seconds: 'When the holder asked for the lock, Unix time.',
+  lease_ttl_seconds: 'TTL of the lease of the holder.',
+  lease_remaining_seconds:
+    'Time that the lease of the holder has left, in whole seconds as etcd counts them.',
+  last_renewal_age_seconds:
+    'Time since the lease was renewed: TTL less the time that is left, up to 1 s too long.',
+  waiting: 'Contenders that queue behind the holder, such as etcdctl lock; helpers do not queue.',
+  fencing_revision: 'Create revision of the key of the holder, which grows with each take.',
+  store_revision: 'Revision of the store of etcd.',
+  ctdb_leader_agrees:
+    '1 when the leader of CTDB is the node that holds the lock, 0 when it is another one; absent when that cannot be told.',
+  member_reachable: '1 when the member answered, with the TLS and the login of the configuration.',
+  member_round_trip_seconds: 'Time that the member took to answer.',
+  member_has_leader: '1 when the member knows a raft leader.',
+  member_alarms: 'Alarms that the member knows of, NOSPACE or CORRUPT.',
+  member_database_bytes: 'Size of the database of the member on disk.',
+  member_database_quota_bytes:
+    'Size of the database at which the member refuses leases; absent without a limit.',
+  member_info: 'Version of the member.',
+  certificate_expiry_timestamp_seconds:
+    'When the certificate ends, Unix time; less time() and divided by 86400 it is the days that are left.',
+};
+
+/** The values to publish. Undefined means unknown. */
+export interface Observation {
+  readonly version: string;
+  readonly lock?: string;
+  readonly view?: LockView;
+  readonly leader?: CtdbLeader;
+  /** By endpoint; undefined for an endpoint that does not answer. */
+  readonly members?: readonly (readonly [endpoint: string, look: Look | undefined])[];
+  readonly certificates?: readonly CertificateEnd[];
+  readonly isHeldHere?: boolean;
+  readonly tookMs: number;
+}
+
+type Value = number | bigint | boolean | undefined;
+type Sample = readonly [labels: Readonly<Record<string, string>>, value: Value];
+type Metrics = Partial<Record<keyof typeof HELP, Value | readonly Sample[]>>;
+
+const seconds = (ms: number): number => Math.round(ms) / 1_000;
+
+/**
+ * The metrics in the text format of OpenMetrics 1.0, limited to what the older format of Prometheus (0.0.4) also has,
+ * because node_exporter reads that one. So all metrics are gauges. Unknown values are left out.
+ */
+export function metricsText(seen: Observation): string {
+  const { version, lock = '', view, leader, members = [], certificates = [], tookMs } = seen;
+  const ends = members.flatMap(([endpoint, look]) =>
+    certificatesShown(endpoint, look?.http?.tls?.chain ?? []),
+  );
+  const metrics: Metrics = {
+    build_info: [[{ version, lock: printable(lock) }, 1]],
+    up: view !== undefined,
+    status_duration_seconds: seconds(tookMs),
+    ...(view !== undefined && lockMetrics(view)),
+    held_by_this_node: view && (seen.isHeldHere ?? false),
+    ctdb_leader_agrees: leader && view && agrees(leader, view),
+    ...memberMetrics(members),
+    certificate_expiry_timestamp_seconds: [...certificates, ...ends].map(
+      ({ kind, where, subject, endsAtMs }) => [
+        { kind, where, subject: printable(subject) },
+        seconds(endsAtMs),
+      ],
+    ),
+  };
+  const lines = Object.entries(HELP).flatMap(([suffix, help]) => {
+    const name = `ctdb_etcd_lock_${suffix}`;
+    const value = metrics[suffix as keyof Metrics];
+    const written = (
+      Array.isArray(value) ? (value as readonly Sample[]) : [[{}, value as Value] as const]
+    ).flatMap(([labels, one]) =>
+      one === undefined ? [] : [`${name}${labelText(labels)} ${valueText(one)}`],
+    );
+    if (written.length === 0) return [];
+    const unit = /_(?:seconds|bytes)$/.exec(name)?.[0].slice(1);
+    return [
+      `# HELP ${name} ${escape(help)}`,
+      `# TYPE ${name} gauge`,
+      ...(unit === undefined ? [] : [`# UNIT ${name} ${unit}`]),
+      // A bundle may contain a certificate twice. Readers refuse a sample that is there twice.
+      ...new Set(written),
+    ];
+  });
+  return [...lines, '# EOF', ''].join('\n');
+}
+
+function lockMetrics({ contenders, revision }: LockView): Metrics {
+  const [holder, ...waiting] = contenders;
+  const record = holder?.record;
+  const lease = holder?.lease ?? undefined;
+  const sinceMs = Date.parse(record?.since ?? '');
+  const labels = {
+    host: printable(record?.host ?? ''),
+    pnn: record?.pnn?.toString() ?? '',
+    version: printable(record?.version ?? ''),
+  };
+  return {
+    held: holder !== undefined,
+    holder_info: holder && [[{ ...labels, lease: leaseText(holder) }, 1]],
+    held_since_timestamp_seconds: Number.isNaN(sinceMs) ? undefined : seconds(sinceMs),
+    lease_ttl_seconds: lease && seconds(lease.grantedTtlMs),
+    lease_remaining_seconds: lease && seconds(lease.remainingMs),
+    last_renewal_age_seconds: lease && seconds(Math.max(0, lease.grantedTtlMs - lease.remainingMs)),
+    waiting: waiting.length,
+    fencing_revision: holder?.createRevision,
+    store_revision: revision,
+  };
+}
+
+function memberMetrics(members: NonNullable<Observation['members']>): Metrics {
+  const each = (value: (look: Look) => Value): Sample[] =>
+    members.map(([endpoint, look]) => [{ endpoint }, look && value(look)]);
+  return {
+    member_reachable: members.map(([endpoint, look]) => [{ endpoint }, look !== undefined]),
+    member_round_trip_seconds: each(({ roundTripMs }) => Math.round(roundTripMs * 10) / 10_000),
+    member_has_leader: each(({ seen: { status } }) => status && status.leaderId !== '0'),
+    member_alarms: each(({ seen }) => seen.alarms?.length),
+    member_database_bytes: each(({ seen }) => seen.status?.dbSizeBytes),
+    member_database_quota_bytes: each(({ seen: { status } }) => {
+      return status?.dbQuotaBytes === Infinity ? undefined : status?.dbQuotaBytes;
+    }),
+    member_info: members.flatMap(([endpoint, look]) => {
+      const version = look?.seen.version;
+      return version === undefined ? [] : [[{ endpoint, version }, 1]];
+    }),
+  };
+}
+
+function valueText(value: NonNullable<Value>): string {
+  return (typeof value === 'boolean' ? Number(value) : value).toString();
+}
+
+function labelText(labels: Sample[0]): string {
+  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escape(value)}"`);
+  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
+}
+
+function escape(text: string): string {
+  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n').replaceAll('"', '\\"');
+}

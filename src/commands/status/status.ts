@@ -1,0 +1,183 @@
+import { sleepUntil } from '../../base/clock.ts';
+import { DiagnosticError, EtcdError } from '../../base/errors.ts';
+import { certificatesOf, certificatesShown } from '../../inspect/tls/expiry.ts';
+import { untrustedCertificates } from '../../inspect/connection.ts';
+import { lookAt } from '../../inspect/endpoint.ts';
+import { type Args, choiceOf } from '../../cli/table.ts';
+import {
+  type CommandContext,
+  type CommandStatus,
+  failureLine,
+  unlessInterrupted,
+  warnOn,
+} from '../context.ts';
+import { ctdbLeader } from '../../ctdb/leader.ts';
+import { lookForV2Lock } from '../../etcd/v2-lock.ts';
+import { metricsText, type Observation } from './metrics.ts';
+import { type LockView, viewLock, withPnn } from '../../inspect/lock-view.ts';
+import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
+import { changeLine, statusJson, statusText } from './text.ts';
+
+// etcd's watch reports changes at once. This interval covers what the watch does not report, such as a broken watch.
+const LOOK_AGAIN_MS = 1_000;
+
+const statusOf = ({ contenders }: LockView): CommandStatus => (contenders.length > 0 ? 0 : 1);
+
+/**
+ * Shows the holder of the lock.
+ * @returns 0 held, 1 free, 2 unknown
+ */
+export function run(args: Args<'status'>, context: CommandContext): Promise<CommandStatus> {
+  const running = show(args, context);
+  return args.options.watch ? running : unlessInterrupted(running, context);
+}
+
+async function show(args: Args<'status'>, context: CommandContext): Promise<CommandStatus> {
+  if (args.options.openmetrics) return statusAsMetrics(args, context);
+  const lock = await findLock(choiceOf(args.options), context, warnOn(context));
+  try {
+    if (args.options.watch) return await follow(lock, args, context);
+    const [view, leader] = await Promise.all([look(lock, context), ctdbLeader(context.run)]);
+    const named = await withPnn(view, context.host.hostName, context.run);
+    context.out.write(
+      args.options.json
+        ? `${JSON.stringify(statusJson(named, leader, context), undefined, 2)}\n`
+        : statusText(named, leader, context),
+    );
+    if (view.contenders.length === 0) await warnOfV2Lock(lock, context);
+    return statusOf(view);
+  } finally {
+    lock.members.close();
+  }
+}
+
+function look(lock: Lock, { clock }: CommandContext): Promise<LockView> {
+  return viewLock(lock.directory, lock.members, clock.now() + COMMAND_TIMEOUT_MS);
+}
+
+/** Says when Samba's Python helper holds the lock, which API v3 does not show. */
+async function warnOfV2Lock({ config, name }: Lock, { clock, err }: CommandContext): Promise<void> {
+  const warning = (id: string, text: string): void => {
+    err.write(`Warning: ${text} [${id}]\n`);
+  };
+  await lookForV2Lock(config, name, { clock, log: { warning } }, clock.now() + COMMAND_TIMEOUT_MS);
+}
+
+/** Writes a line for each change until it is interrupted, or until nobody can read the lines any more. */
+async function follow(lock: Lock, args: Args<'status'>, context: CommandContext): Promise<CommandStatus> {
+  const { clock, host, interrupted, out, run } = context;
+  let lastLine: string | undefined;
+  let last: CommandStatus = 2;
+  const tell = (line: string, json: object): void => {
+    const at = new Date(clock.wallNow()).toISOString();
+    out.write(args.options.json ? `${JSON.stringify({ at, ...json })}\n` : `${at}  ${line}\n`);
+  };
+  while (!interrupted.aborted) {
+    let fromRevision: bigint | undefined;
+    try {
+      const view = await look(lock, context);
+      last = statusOf(view);
+      fromRevision = view.revision + 1n;
+      const line = changeLine(view);
+      if (line !== lastLine) {
+        lastLine = line;
+        const named = await withPnn(view, host.hostName, run);
+        tell(changeLine(named), statusJson(named, undefined, context));
+      }
+    } catch (error) {
+      if (!(error instanceof DiagnosticError)) throw error;
+      const failure = failureLine(error);
+      last = 2;
+      if (failure !== lastLine) tell(`cannot tell: ${failure}`, { state: 'unknown', error: failure });
+      lastLine = failure;
+    }
+    if (out.failure !== undefined) return last;
+    await untilChange(lock, fromRevision, context);
+  }
+  return last;
+}
+
+async function untilChange(
+  { members, directory }: Lock,
+  fromRevision: bigint | undefined,
+  { clock, interrupted }: CommandContext,
+): Promise<void> {
+  const changed = new AbortController();
+  const onChange = (): void => {
+    changed.abort();
+  };
+  const stop =
+    fromRevision === undefined
+      ? undefined
+      : members.preferred.watchDirectory(directory, fromRevision, { onChange, onEnd: () => undefined });
+  await sleepUntil(clock, clock.now() + LOOK_AGAIN_MS, AbortSignal.any([changed.signal, interrupted]));
+  stop?.();
+}
+
+/**
+ * Prints the metrics of the lock, in every case, so that the file is always complete. Asks each member once, and only
+ * reads.
+ */
+async function statusAsMetrics(args: Args<'status'>, context: CommandContext): Promise<CommandStatus> {
+  const { clock, err, host, out, run, version } = context;
+  const startedAtMs = clock.now();
+  const write = (seen: Omit<Observation, 'version' | 'tookMs'>): void => {
+    out.write(metricsText({ ...seen, version, tookMs: clock.now() - startedAtMs }));
+  };
+  let lock: Lock;
+  try {
+    lock = await findLock(choiceOf(args.options), context, warnOn(context));
+  } catch (error) {
+    if (error instanceof DiagnosticError) write({});
+    throw error;
+  }
+  const { config, directory, members, each } = lock;
+  try {
+    // Not at the same time: a call that gets no answer in time closes its connection, and with it the other calls there.
+    const view = await look(lock, context).then(
+      (found) => withPnn(found, host.hostName, run),
+      (error: unknown) => {
+        if (error instanceof EtcdError) return error;
+        throw error;
+      },
+    );
+    const certificates = await certificatesOf(config.tls);
+    const [leader, looks] = await Promise.all([
+      ctdbLeader(run),
+      Promise.all(
+        each.map(async (member) => {
+          const found = await lookAt(member, { config, directory, clock, timedQuestions: 1 });
+          if (!(found instanceof EtcdError)) return [member.endpoint, found] as const;
+          const untrusted = await untrustedCertificates(member.address, found);
+          certificates.push(...certificatesShown(member.endpoint, untrusted));
+          return [member.endpoint, undefined] as const;
+        }),
+      ),
+    ]);
+    const seen = {
+      lock: directory.slice(0, -1),
+      certificates,
+      leader,
+      members: looks,
+    };
+    if (view instanceof EtcdError) {
+      write(seen);
+      err.write(`Cannot find the holder of the lock: ${failureLine(view)}\n`);
+      return 2;
+    }
+    write({ ...seen, view, isHeldHere: isHeldHere(view, context) });
+    return statusOf(view);
+  } finally {
+    members.close();
+  }
+}
+
+/**
+ * True when the holder runs under this kernel and this host name. Both are compared because a container has the kernel
+ * of its host and a host name of its own.
+ */
+function isHeldHere({ contenders: [holder] }: LockView, { host }: CommandContext): boolean {
+  const record = holder?.record;
+  if (record == null || record.host !== host.hostName) return false;
+  return host.self.bootId === '' || record.process.bootId === host.self.bootId;
+}

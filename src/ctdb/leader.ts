@@ -1,0 +1,43 @@
+import type { RunCommand } from '../base/command.ts';
+import { listNodes } from './nodes.ts';
+import { outputOf, runCtdb } from './tool.ts';
+
+/** What CTDB on this node says about its leader. */
+export type CtdbLeader =
+  | { readonly kind: 'leader'; readonly pnn: number }
+  /** CTDB runs, and no node is the leader. */
+  | { readonly kind: 'none' }
+  /** CTDB does not run here, is not installed, or does not answer. */
+  | { readonly kind: 'silent' };
+
+const LOOKUP_TIMEOUT_MS = 4_000;
+
+const pnnIn = (output = ''): number | undefined => (/^[0-9]{1,5}$/.test(output) ? Number(output) : undefined);
+
+/** Runs `ctdb leader`, which was called `ctdb recmaster` up to 4.15. Never rejects. */
+export async function ctdbLeader(run: RunCommand, timeoutMs?: number): Promise<CtdbLeader> {
+  for (const command of ['leader', 'recmaster']) {
+    const outcome = await runCtdb(run, [command], timeoutMs);
+    if (outcome.kind !== 'exited') break;
+    const pnn = pnnIn(outputOf(outcome));
+    if (pnn !== undefined) return { kind: 'leader', pnn };
+    if (outputOf(outcome)?.toUpperCase() === 'UNKNOWN') return { kind: 'none' };
+  }
+  // Where there is no leader, `ctdb leader` waits for one until its timeout (seen with 4.17.12).
+  return { kind: (await ownPnn(run, timeoutMs)) === undefined ? 'silent' : 'none' };
+}
+
+/** The number of this node; undefined when ctdbd does not answer. */
+export async function ownPnn(run: RunCommand, timeoutMs?: number): Promise<number | undefined> {
+  return pnnIn(outputOf(await runCtdb(run, ['pnn'], timeoutMs)));
+}
+
+/** The number of the node that has an address of that host name. */
+export async function pnnOfHost(host: string, run: RunCommand): Promise<number | undefined> {
+  const [nodes, names] = await Promise.all([
+    listNodes(run),
+    run('getent', ['ahosts', host], LOOKUP_TIMEOUT_MS),
+  ]);
+  const addresses = outputOf(names)?.split(/\s+/) ?? [];
+  return nodes?.find(({ address }) => addresses.includes(address))?.pnn;
+}

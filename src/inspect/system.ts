@@ -1,0 +1,17 @@
+/**
+ * The folder `inspect` finds facts for the commands: about the configuration, the endpoints, the cluster, the lock and this
+ * node. It returns them as data, and a failure with its cause. It gives no verdict and prints nothing. A fact was true when
+ * it was read; nothing keeps it true.
+ */
+import type { Clock } from '../base/clock.ts';
+import type { RunCommand } from '../base/command.ts';
+import type { Environment } from '../ctdb/paths.ts';
+import type { LocalHost } from '../lock/local-host.ts';
+
+/** The machine that is inspected. `main.ts` passes the real one, tests pass another. */
+export interface System {
+  readonly clock: Clock;
+  readonly host: LocalHost;
+  readonly run: RunCommand;
+  readonly env: Environment;
+}

@@ -1,0 +1,104 @@
+import type { X509Certificate } from 'node:crypto';
+import { quote } from '../../base/quote.ts';
+import { Cause } from '../cause.ts';
+import { faultOf, isIssuedBy, isSelfSigned, nameInLine, type Role } from './certificate.ts';
+
+/** What is known of a member whose certificate TLS does not trust. */
+interface Shown {
+  /** The certificates that the member sends, its own first; empty when that is unknown. */
+  readonly sent: readonly X509Certificate[];
+  /** The certificates in `ca_cert`; empty without that key. */
+  readonly authorities: readonly X509Certificate[];
+  readonly caFile: string | undefined;
+}
+
+/** One certificate of the chain from the member's own to an authority, and its name in a message. */
+interface Link {
+  readonly certificate: X509Certificate;
+  readonly called: string;
+  readonly role: Role;
+}
+
+const nameOf = (name: string | undefined): string => quote(nameInLine(name));
+
+/** The chain from the member's own certificate upwards, as far as it is known. */
+function chainOf({ sent, authorities, caFile }: Shown): Link[] {
+  const chain: Link[] = [];
+  const isNew = (one: X509Certificate): boolean =>
+    chain.every(({ certificate }) => !certificate.raw.equals(one.raw));
+  for (let [next] = sent; next !== undefined;) {
+    const certificate = next;
+    const isTrusted = authorities.some(({ raw }) => raw.equals(certificate.raw));
+    const called = isTrusted
+      ? `the authority ${nameOf(certificate.subject)} in ca_cert "${caFile ?? ''}"`
+      : `the intermediate certificate ${nameOf(certificate.subject)} that the member sends`;
+    chain.push(
+      chain.length === 0
+        ? { certificate, called: "the member's certificate", role: 'server' }
+        : { certificate, called, role: 'authority' },
+    );
+    const known = [...authorities, ...sent].filter(isNew);
+    next = isTrusted ? undefined : known.find((one) => isIssuedBy(certificate, one));
+  }
+  return chain;
+}
+
+/** Names the authority that is missing at the top of the chain. */
+function unknownAuthority(top: Link | undefined, { authorities, caFile }: Shown): Cause {
+  const notThere =
+    caFile === undefined ? "not one of the system's authorities" : `not in ca_cert "${caFile}"`;
+  const refuse = (found: string, missing: string, otherwise = ''): Cause =>
+    new Cause(
+      'tls-authority',
+      `the member's certificate ${found}`,
+      (caFile === undefined ? `set ca_cert to a PEM file with ${missing}` : `put ${missing} into ca_cert`) +
+        otherwise,
+    );
+  if (top === undefined)
+    return refuse('is signed by an unknown authority', 'the certificate of the authority that signed it');
+  const { certificate, role } = top;
+  if (role === 'server' && isSelfSigned(certificate))
+    return refuse(`${nameOf(certificate.subject)} is self-signed, and is ${notThere}`, 'that certificate');
+  const issuer = nameOf(certificate.issuer);
+  if (authorities.some(({ subject }) => subject === certificate.issuer))
+    return refuse(
+      `leads to an authority ${issuer} with another key than the authority of that name in ca_cert "${caFile ?? ''}"`,
+      'the current certificate of that authority',
+    );
+  return isSelfSigned(certificate)
+    ? refuse(`leads to the authority ${issuer}, which is ${notThere}`, `the certificate of ${issuer}`)
+    : refuse(
+        `leads to ${issuer}, which is ${notThere}, and which the member does not send`,
+        `the certificate of ${issuer}`,
+        ", or append it to the member's --cert-file if it is an intermediate one",
+      );
+}
+
+/**
+ * Says why TLS does not trust a member's certificate: which certificate, what is wrong, what to do.
+ * @param text OpenSSL's (`crypto/x509/x509_txt.c`)
+ */
+export function explainDistrust(text: string, shown: Shown): Cause {
+  const chain = chainOf(shown);
+  if (/self.signed|unable to (get|verify)|signature failure/.test(text))
+    return unknownAuthority(chain.at(-1), shown);
+  if (/subtree violation|name constraint/.test(text)) {
+    const names = shown.sent[0]?.subjectAltName?.replaceAll('IP Address:', 'IP:') ?? 'none';
+    return new Cause(
+      'tls-constraints',
+      `an authority of the member's certificate may not issue it for its names (${names}): its nameConstraints exclude them`,
+      'issue the certificate for permitted names, or from another authority',
+    );
+  }
+  if (/path length/.test(text))
+    return new Cause(
+      'tls-usage',
+      "an authority of the member's certificate has a pathlen that allows fewer intermediate certificates",
+      'issue the certificate from a higher authority, or raise that pathlen',
+    );
+  for (const { certificate, called, role } of chain) {
+    const [id, clause, remedy] = faultOf(certificate, role) ?? [];
+    if (id !== undefined) return new Cause(id, `${called} ${clause ?? ''}`, remedy ?? '');
+  }
+  return new Cause('tls-distrust', `TLS does not trust the member's certificate: ${text}`, 'reissue it');
+}

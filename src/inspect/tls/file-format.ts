@@ -1,0 +1,55 @@
+import { shellWord } from '../../base/shell-word.ts';
+import { Cause } from '../cause.ts';
+import type { NamedFile } from './pem.ts';
+
+/** The options of the command that takes the wanted part from a PKCS#12 file, by the key of the configuration. */
+const PKCS12_PARTS: Readonly<Record<string, string>> = {
+  ca_cert: '-cacerts -nokeys',
+  cert: '-nokeys',
+  key: '-nocerts -nodes',
+};
+
+// The beginning of base64 of `-----BEGIN `, as in a Secret of Kubernetes.
+const PEM_IN_BASE64 = 'LS0tLS1CRUdJTi';
+
+// Object identifiers in DER: signedData of PKCS#7 (RFC 2315), and RC2 with 40 bits, which OpenSSL 3 reads only with
+// -legacy. Old programs encrypt PKCS#12 with it (RFC 7292, appendix C).
+const SIGNED_DATA = '06092a864886f70d010702';
+const RC2_40 = '060a2a864886f70d010c0106';
+
+const DER_SEQUENCE = 0x30;
+
+/** The format of bytes that are not PEM, and the command that makes PEM of them; undefined when they may be PEM. */
+function formatOf(bytes: Buffer, key: string): readonly [name: string, command: string] | undefined {
+  // A mark, or a letter with its zero byte.
+  if (/^(fffe|feff|00..|..00)$/.test(bytes.toString('hex', 0, 2)))
+    return ['UTF-16 text', 'iconv -f UTF-16 -t UTF-8 IN > OUT'];
+  if (bytes.toString('latin1', 0, PEM_IN_BASE64.length) === PEM_IN_BASE64)
+    return ['a PEM file in base64', 'base64 -d IN > OUT'];
+  const [tag, length = 0] = bytes;
+  if (tag !== DER_SEQUENCE) return undefined;
+  const content = bytes.subarray(length < 0x80 ? 2 : 2 + (length & 0x7f)).toString('hex');
+  // PFX ::= SEQUENCE { version INTEGER (3), ... } (RFC 7292, section 4)
+  if (content.startsWith('020103')) {
+    const legacy = content.includes(RC2_40) ? ' -legacy' : '';
+    return ['PKCS#12', `openssl pkcs12${legacy} -in IN ${PKCS12_PARTS[key] ?? ''} -out OUT`];
+  }
+  if (content.startsWith(SIGNED_DATA))
+    return ['PKCS#7', 'openssl pkcs7 -inform DER -in IN -print_certs -out OUT'];
+  return ['DER, not PEM', `openssl ${key === 'key' ? 'pkey' : 'x509'} -inform DER -in IN -out OUT`];
+}
+
+/** The remedy with a command, in which `IN` stands for the file and `OUT` for a new one beside it. */
+export function converted(command: string, path: string, suffix = '.pem'): string {
+  const filledIn = command.replace(/\b(IN|OUT)\b/g, (place) =>
+    shellWord(place === 'IN' ? path : path + suffix),
+  );
+  return `convert it, and use the new file: ${filledIn}`;
+}
+
+/** @throws {Cause} for a file that is not PEM */
+export function refuseOtherFormats(bytes: Buffer, { key, path }: NamedFile): void {
+  const found = formatOf(bytes, key);
+  if (found !== undefined)
+    throw new Cause('tls-format', `${key} "${path}" is ${found[0]}`, converted(found[1], path));
+}
