@@ -1,20 +1,30 @@
 import { AssertionError } from 'node:assert/strict';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { cpus } from 'node:os';
+import { cpus, loadavg } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { PROFILES } from '../../src/ctdb/profiles.ts';
 import { DEFAULT_RELEASE, etcdVersion } from '../support/etcd-programs.ts';
 import { runChecked } from '../support/processes.ts';
 import { eventNamed } from './support/events.ts';
-import { HEADER, KINDS, pausesTable, readTrials, TABLE_EVENTS, toLine } from './support/pauses-table.ts';
+import { Judge } from './support/judge.ts';
+import {
+  HEADER,
+  KINDS,
+  pausesTable,
+  PROFILE_TABLE_EVENTS,
+  profilesTable,
+  readTrials,
+  TABLE_EVENTS,
+  toLine,
+} from './support/pauses-table.ts';
 import { Scene } from './support/scene.ts';
 
 // Lets things happen to a cluster of CTDB that serves files, and measures what its clients see of it, for three locks: this
 // project's, Samba's helper for etcd v2, and a lock file.
 
 const PAGE = fileURLToPath(new URL('../../docs/operations.md', import.meta.url));
-const BLOCK = /(?<=<!-- what users notice -->\n)[^]*?(?=<!-- end -->)/;
 const TRIALS = fileURLToPath(new URL('../../dist/pauses.csv', import.meta.url));
 const ROOT = fileURLToPath(new URL('../../.cache/ctdb/bookworm', import.meta.url));
 
@@ -22,63 +32,134 @@ const ROOT = fileURLToPath(new URL('../../.cache/ctdb/bookworm', import.meta.url
 // keeps out of step with CTDB's own timers.
 const RERECOVERY_MS = 10_000;
 
+const EVENT_GROUPS = { notice: TABLE_EVENTS, profiles: PROFILE_TABLE_EVENTS };
+
 const { values } = parseArgs({
   options: {
     trials: { type: 'string', default: '3' },
+    minutes: { type: 'string' },
     kinds: { type: 'string', default: Object.keys(KINDS).join() },
-    events: { type: 'string', default: TABLE_EVENTS.join() },
+    events: { type: 'string', default: 'notice' },
+    profiles: { type: 'string', default: 'default' },
+    set: { type: 'string', multiple: true, default: [] },
     add: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
 if (values.help) {
-  console.log(`Usage: npm run bench:ctdb -- [--trials N] [--kinds LIST] [--events LIST] [--add]
-  --add   to the trials in dist/pauses.csv; with --trials 0, only writes the tables from them`);
+  console.log(`Usage: npm run bench:ctdb -- [OPTION]...
+  --events LIST     names from test/ctdb/support/events.ts, or the rows of a table in the manual: notice, profiles
+  --kinds LIST      of ${Object.keys(KINDS).join(', ')}
+  --profiles LIST   of ${Object.keys(PROFILES).join(', ')}
+  --set NAME=VALUE  changes the profile: a tunable, lock_ttl, refresh or leaderTimeoutS
+  --trials N        of each event
+  --minutes N       repeats the events for so long instead
+  --add             to the trials in dist/pauses.csv; with --trials 0, only writes the tables from them
+
+A table in docs/operations.md is rewritten when the trials cover all its rows.
+The run fails on a lost record, and on an election that the event gives no cause for.`);
   process.exit(0);
 }
 
-// Each trial is written down as it ends: a run that is interrupted has still measured something.
-if (!values.add) writeFileSync(TRIALS, `${HEADER}\n`);
+/** The options of a cluster with that profile, changed by --set. */
+function optionsOf(profile) {
+  const { config, tunables, leaderTimeoutS } = structuredClone(PROFILES[profile]);
+  const options = { settings: config, tunables, leaderTimeoutS };
+  for (const [name, value] of values.set.map((setting) => setting.split('=')))
+    ([options, config].find((group) => name in group) ?? tunables)[name] = Number(value);
+  return options;
+}
 
-async function measure(kind, events) {
-  let scene = await Scene.make({ lock: kind, files: true });
-  for (let trial = 1; trial <= Number(values.trials); trial += 1) {
+async function measure(kind, profile, events) {
+  const options = { lock: kind, files: true, ...optionsOf(profile) };
+  // The Python helper runs with its own defaults.
+  if (kind === 'python') delete options.settings;
+  const label = [profile, ...values.set].join(' ');
+  // Each trial is written down as it ends: a run that is interrupted has still measured something.
+  const record = (result) =>
+    appendFileSync(TRIALS, `${toLine({ kind, profile: label, load: loadavg()[0], ...result })}\n`);
+  let scene = await Scene.make(options);
+  const endMs = Date.now() + Number(values.minutes) * 60_000;
+  const isWanted = (trial) => (values.minutes ? Date.now() < endMs : trial <= Number(values.trials));
+  for (let trial = 1; isWanted(trial); trial += 1) {
     for (const event of events) {
+      const judge = new Judge(scene.ctdb);
       await delay(RERECOVERY_MS + Math.random() * 2_000);
-      console.log(`${new Date().toISOString()} ${kind}, trial ${trial}: ${event.name}`);
+      console.log(`${new Date().toISOString()} ${kind}, ${label}, trial ${trial}: ${event.name}`);
       try {
-        appendFileSync(TRIALS, `${toLine({ kind, ...(await scene.play(event)) })}\n`);
+        record(await scene.play(event));
+        if (!event.moves && judge.lines(/^Start election/).length > 0) {
+          console.log(
+            '  ELECTION WITHOUT CAUSE',
+            judge.lines(/election|Lock lost|Leader broadcast|dead count/),
+          );
+          process.exitCode = 1;
+        }
       } catch (error) {
         if (error instanceof AssertionError) throw error;
         // What is left of the cluster is of no use for the next trial.
         console.log(error);
-        appendFileSync(TRIALS, `${toLine({ kind, event: event.name, leaderS: 'none', seen: [] })}\n`);
+        record({ event: event.name, leaderS: 'none', seen: [] });
         await scene[Symbol.asyncDispose]();
-        scene = await Scene.make({ lock: kind, files: true });
+        scene = await Scene.make(options);
       }
     }
   }
   await scene[Symbol.asyncDispose]();
 }
 
-for (const kind of Number(values.trials) > 0 ? values.kinds.split(',') : []) {
-  const events = values.events.split(',').map(eventNamed);
-  // The lock file is on a local disk here: a network that is cut does not take it from a node.
-  const isWithFile = ({ etcd, name }) => !etcd && name !== 'leader is cut off';
-  await measure(kind, kind === 'fcntl' ? events.filter(isWithFile) : events);
-}
+const events = values.events
+  .split(',')
+  .flatMap((name) => EVENT_GROUPS[name] ?? name)
+  .map(eventNamed);
+// The lock file is on a local disk here: a network that is cut does not take it from a node.
+const isWithFile = ({ etcd, name }) => !etcd && name !== 'leader is cut off';
+
+if (!values.add) writeFileSync(TRIALS, `${HEADER}\n`);
+for (const kind of Number(values.trials) > 0 ? values.kinds.split(',') : [])
+  for (const profile of values.profiles.split(','))
+    await measure(kind, profile, kind === 'fcntl' ? events.filter(isWithFile) : events);
 
 const asked = [`--admindir=${ROOT}/var/lib/dpkg`, '--show', '--showformat=${Version}', 'ctdb'];
 const version = (await runChecked('dpkg-query', asked)).replace(/^\d+:|[+-].*/g, '');
 const trials = readTrials(readFileSync(TRIALS, 'utf8'));
-const rounds = trials.filter(({ kind, event }) => kind === 'ours' && event === trials[0].event).length;
-const method = `Measured by \`npm run bench:ctdb\`: smbd and CTDB ${version} on three nodes, etcd ${etcdVersion(DEFAULT_RELEASE)} with three members, all on one
-machine with ${cpus().length} cores. Clients of Samba write a record and read it back, five times a second. A pause is the time between
+console.log(profilesTable(trials));
+
+/** Rewrites a block of the page, if our lock was tried with each of the events in each of the profiles. */
+function writeBlock(name, rows, profiles, textOf) {
+  const used = rows.flatMap((row) =>
+    trials.filter(({ event, profile }) => event === row && profiles.includes(profile)),
+  );
+  const count = (row, column) =>
+    used.filter(({ kind, event, profile }) => kind === 'ours' && event === row && profile === column).length;
+  const rounds = Math.min(...rows.flatMap((row) => profiles.map((profile) => count(row, profile))));
+  if (rounds === 0) return;
+  const loads = used.map(({ load }) => Number(load));
+  const text = textOf(used, rounds, `${Math.min(...loads)} to ${Math.max(...loads)}`);
+  const block = new RegExp(`(?<=<!-- ${name} -->\\n)[^]*?(?=<!-- end -->)`);
+  writeFileSync(
+    PAGE,
+    readFileSync(PAGE, 'utf8').replace(block, () => text),
+  );
+}
+
+writeBlock('what users notice', TABLE_EVENTS, ['default'], (used, rounds, load) => {
+  const method = `Measured by \`npm run bench:ctdb\`: smbd and CTDB ${version} on three nodes, etcd ${etcdVersion(DEFAULT_RELEASE)} with three members, all on one
+machine with ${cpus().length} cores, at a load of ${load}.
+Clients of Samba write a record and read it back, five times a second. A pause is the time between
 two records; the table has the shortest and the longest of ${rounds} trials. *Nothing*: no pause reached 1 s. *Reconnect*: the
 client lost its connection and made a new one. That can also happen on another node, when CTDB moves addresses back.
 Each acknowledged record was compared with the file afterwards, and was there, once and whole.`;
-const tables = pausesTable(trials, method);
-writeFileSync(
-  PAGE,
-  readFileSync(PAGE, 'utf8').replace(BLOCK, () => tables),
+  return pausesTable(used, method);
+});
+
+writeBlock(
+  'profiles',
+  PROFILE_TABLE_EVENTS,
+  Object.keys(PROFILES),
+  (used, rounds, load) => `${profilesTable(used)}
+
+Measured [as above](#what-users-notice) in ${rounds} trials, on ${cpus().length} cores at a load of ${load}, by
+\`npm run bench:ctdb -- --events profiles --profiles default,fast --kinds ours,fcntl\`.
+`,
 );

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -117,8 +118,7 @@ const NODE_EVENTS = {
   'is shut down': { seconds: 10, ...command('shutdown'), end: startAgain },
 };
 
-function nodeEvent(role, name) {
-  const { seconds, stays, asks, begin, end } = NODE_EVENTS[name];
+function nodeEvent(role, name, { seconds, stays, asks, begin, end } = NODE_EVENTS[name]) {
   const run = async (scene, lasting) => {
     const node = scene[role];
     if (!stays) scene.gone.add(node);
@@ -229,6 +229,91 @@ export const EVENTS = [
   ...['leader', 'other'].flatMap((role) => Object.keys(NODE_EVENTS).map((name) => nodeEvent(role, name))),
 ];
 
+/** Unlike a node whose processes die, it resets no connection. It comes back without public addresses. */
+const POWER_LOSS = {
+  seconds: 15,
+  begin: async (node, scene) => {
+    await node.cable.cut();
+    NODE_EVENTS.dies.begin(node, scene);
+  },
+  end: async (node, { ctdb }) => {
+    // The others have to finish moving addresses before the node is back.
+    await wait(3);
+    for (const address of ctdb.publicAddresses ?? [])
+      await node.run('ip', ['address', 'del', `${address}/16`, 'dev', 'eth0']);
+    await node.cable.mend();
+    await startAgain(node);
+  },
+};
+
+/** The raft leader is silent during `action`, as after a power loss, and then starts anew. */
+async function withoutRaftLeader(etcd, action) {
+  const member = etcd.member(await etcd.leaderIndex());
+  member.freeze();
+  try {
+    await action();
+  } finally {
+    await killMembers([member], 0);
+  }
+}
+
+async function handOver(node, ...args) {
+  const fromMs = performance.now();
+  const { status, stdout, stderr } = await node.run(HELPER, ['handover', ...args], 30_000);
+  assert.equal(status, 0, stdout + stderr);
+  console.log(`  handover took ${((performance.now() - fromMs) / 1_000).toFixed(1)} s`);
+}
+
+const hasOurHelper = (node) => node.plan.binary !== undefined;
+
+/** The events by which the timing profiles are compared. The soak test does not draw them. */
+const PROFILE_EVENTS = [
+  {
+    name: 'lead is moved',
+    seconds: 0,
+    moves: true,
+    run: async ({ ctdb, leader, other }) => {
+      if (hasOurHelper(other)) return handOver(other);
+      await leader.ctdb('setleaderrole', 'off');
+      await ctdb.allOk(ctdb.others(leader));
+      await leader.ctdb('setleaderrole', 'on');
+    },
+  },
+  nodeEvent('leader', 'is stopped by systemd', {
+    ...NODE_EVENTS['is shut down'],
+    begin: async (node) => {
+      if (hasOurHelper(node)) await handOver(node, '--before-stop');
+      await node.ctdb('shutdown');
+    },
+  }),
+  nodeEvent('leader', 'loses power', POWER_LOSS),
+  {
+    ...nodeEvent('leader', 'loses power with the raft leader', POWER_LOSS),
+    etcd: true,
+    run: (scene, seconds) =>
+      withoutRaftLeader(scene.etcd, () => eventNamed('leader loses power').run(scene, seconds)),
+  },
+  nodeEvent('leader', 'hangs', { ...NODE_EVENTS['has ctdbd frozen'], seconds: 55 }),
+  ...['leader', 'other'].map((role) => ({
+    name: `${role} has a network fault`,
+    seconds: 2,
+    hits: [role],
+    run: async (scene, seconds) => {
+      await scene[role].cable.cut();
+      await wait(seconds);
+      await scene[role].cable.mend();
+      // TCP retransmits later, and CTDB's timers run on until then.
+      await wait(5);
+    },
+  })),
+  {
+    name: 'raft leader dies',
+    seconds: 8,
+    etcd: true,
+    run: ({ etcd }, seconds) => withoutRaftLeader(etcd, () => wait(seconds)),
+  },
+];
+
 const AND = ' while ';
 
 /** Whether two events can happen at once: both are accidents, and they happen to different machines. */
@@ -253,8 +338,9 @@ export const together = (first, second) => ({
 
 /** The event of that name; `… while …` names two at once. */
 export function eventNamed(name) {
-  const found = name.split(AND).map((part) => EVENTS.find((one) => one.name === part));
+  const all = [...EVENTS, ...PROFILE_EVENTS];
+  const found = name.split(AND).map((part) => all.find((one) => one.name === part));
   if (found.includes(undefined))
-    throw new Error(`No event is called ${name}: ${EVENTS.map((one) => one.name).join(', ')}`);
+    throw new Error(`No event is called ${name}: ${all.map((one) => one.name).join(', ')}`);
   return found.reduce(together);
 }

@@ -22,6 +22,17 @@ const ROWS = {
 
 export const TABLE_EVENTS = Object.keys(ROWS);
 
+/** The rows of the table that compares the timing profiles. */
+const PROFILE_ROWS = {
+  'lead is moved': '`handover`',
+  'leader is stopped by systemd': 'CTDB stops, with the drop-in',
+  'leader loses power': 'power loss',
+  'leader loses power with the raft leader': 'power loss, with the raft leader',
+  'leader hangs': 'ctdbd hangs for 55 s',
+};
+
+export const PROFILE_TABLE_EVENTS = Object.keys(PROFILE_ROWS);
+
 /** The columns of the table, and whom they are about. */
 const GROUPS = {
   open: { title: 'who connects or opens a file', isIn: ({ isHit, habit }) => !isHit && habit !== 'keep' },
@@ -31,20 +42,29 @@ const GROUPS = {
 
 const COLUMNS = [
   'kind',
+  'profile',
   'event',
+  'load',
   'leaderS',
   ...Object.keys(GROUPS).flatMap((group) => [`${group}S`, `${group}Saw`]),
 ];
 
 /** One line of the file of trials: of each group of clients, the longest pause and the worst that one saw. */
-export function toLine({ kind, event, leaderS, seen }) {
+export function toLine({ kind, profile, event, load, leaderS, seen }) {
   const cells = Object.values(GROUPS).flatMap(({ isIn }) => {
     const group = seen.filter(isIn);
     if (group.length === 0) return ['', ''];
     const worst = SAW.findLast((saw) => group.some((client) => client.kind === saw));
     return [Math.max(...group.map(({ pauseS }) => pauseS)).toFixed(1), worst];
   });
-  return [kind, event, typeof leaderS === 'number' ? leaderS.toFixed(1) : leaderS, ...cells].join();
+  return [
+    kind,
+    profile,
+    event,
+    load.toFixed(1),
+    typeof leaderS === 'number' ? leaderS.toFixed(1) : leaderS,
+    ...cells,
+  ].join();
 }
 
 export const HEADER = COLUMNS.join();
@@ -119,4 +139,19 @@ export function pausesTable(trials, method) {
   if (compared.length === 0) return tables;
   const locks = ['event', ...others.map((kind) => KINDS[kind])];
   return `${tables}\nThe longest pause of any client, with each lock:\n\n${table(locks, compared)}\n`;
+}
+
+/** The longest pause of any client, for each profile and lock among the trials. */
+export function profilesTable(trials) {
+  const titleOf = ({ profile, kind }) => (kind === 'ours' ? profile : `${profile}, ${KINDS[kind]}`);
+  const titles = [...new Set(trials.map(titleOf))].sort();
+  const longest = (trial) => Math.max(...Object.keys(GROUPS).map((group) => trial[`${group}S`] ?? 0));
+  const rows = [...Map.groupBy(trials, ({ event }) => event)].map(([event, ofEvent]) => [
+    PROFILE_ROWS[event] ?? event,
+    ...titles.map((title) => {
+      const seen = ofEvent.filter((trial) => titleOf(trial) === title);
+      return times(seen, seen.filter(({ leaderS }) => leaderS !== 'none').map(longest)) || '–';
+    }),
+  ]);
+  return table(['event', ...titles], rows);
 }
