@@ -2,10 +2,13 @@
 // network is used.
 //
 // Usage: npm run package -- [--no-build] [--deb] [--rpm] [--repository] [--sign KEY] [--stage] [--arch amd64|arm64]
+//                           [--runtime PATH]
+//   --runtime: a release archive or a binary of Node.js, instead of the one from npm
 //   --deb, --rpm, --repository: only these; the repository is made of the packages that are in dist/
 //   --sign: GPG's name for the key that signs the repository and the RPMs in it
 //   --stage: no package, only the files of the RPM in dist/stage, for a spec that builds from source
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 async function main() {
@@ -18,6 +21,7 @@ async function main() {
       sign: { type: 'string' },
       stage: { type: 'boolean' },
       arch: { type: 'string' },
+      runtime: { type: 'string' },
     },
   });
   if (Number(process.versions.node.split('.')[0]) < 24) {
@@ -41,6 +45,10 @@ async function main() {
     repository: all || values.repository === true,
     signature: values.sign !== undefined,
   };
+  if (wanted.signature && !wanted.repository)
+    throw new Error('--sign signs the repository and the RPMs in it: leave out --deb, --rpm and --stage');
+  if (values.runtime !== undefined && !binary)
+    throw new Error('--runtime needs a new binary: leave out --no-build and --repository');
   needTools(wanted);
 
   const { buildDeb } = await import('./release/deb.ts');
@@ -49,15 +57,13 @@ async function main() {
   const { report, writeChecksums } = await import('./release/checksums.ts');
   const from = provenance();
   if (binary) {
-    if (isForeign) {
-      const { fetchForeignRuntime } = await import('./release/foreign.ts');
-      fetchForeignRuntime();
-    }
-    execFileSync(process.execPath, ['build.mjs', '--arch', architecture.node], {
-      cwd: ROOT,
+    const runtime = values.runtime === undefined ? [] : ['--runtime', values.runtime];
+    const args = [join(ROOT, 'build.mjs'), '--arch', architecture.node, ...runtime];
+    const { status } = spawnSync(process.execPath, args, {
       stdio: 'inherit',
       env: { ...process.env, GIT_COMMIT: from.commit },
     });
+    if (status !== 0) throw new Error('the binary was not built');
   }
   if (values.stage) {
     console.log(`Laid out in ${stageRpm(architecture, from)}`);

@@ -85,7 +85,7 @@ export function layOut(root: string, architecture: Architecture, from: Provenanc
   mkdirSync(join(root, dirname(COMMAND)), { recursive: true });
   symlinkSync(relative(dirname(COMMAND), HELPER), join(root, COMMAND));
   put(root, BASH_COMPLETION, bashCompletion());
-  const all = components();
+  const all = components(architecture.node);
   put(root, `${DOC}/THIRD-PARTY-LICENSES.gz`, gzip(licenceTexts(all)));
   put(root, `${DOC}/sbom.spdx.json.gz`, gzip(billOfMaterials(all, architecture.binary, from)));
   // A umask of whoever builds must not show, nor the time of the build.
