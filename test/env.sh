@@ -1,17 +1,19 @@
-# Sourced by the scripts under test/: where the checkout is, a PATH with the tools that the set-up unpacked, and a voice.
+# Sourced by the scripts under test/: where the checkout is, PATH, and functions for messages.
 
 checkout=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cache=$checkout/.cache
 
 # Debian's users have no sbin in their PATH, which is where ip, iptables and chroot live.
 PATH=$checkout/node_modules/.bin:$PATH:/usr/local/sbin:/usr/sbin:/sbin
-# Only without root: packages that are not installed are unpacked here by test/setup.sh.
-if [ -d "$cache/root/usr" ]; then
-  PATH=$PATH:$cache/root/usr/bin:$cache/root/usr/sbin:$cache/root/sbin:$cache/root/bin
-  LD_LIBRARY_PATH=${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$cache/root/usr/lib/$(uname -m)-linux-gnu:$cache/root/lib/$(uname -m)-linux-gnu
-  export LD_LIBRARY_PATH
+# ETCD is the etcd to test with; its etcdctl may be beside it. npm keeps the caller's directory in INIT_CWD.
+if [ -n "${ETCD-}" ]; then
+  if [[ $ETCD != */* ]]; then ETCD=$(command -v "$ETCD" || printf '%s' "$ETCD"); fi
+  if [[ $ETCD != /* ]]; then ETCD=${INIT_CWD:-$PWD}/$ETCD; fi
+  PATH=$PATH:${ETCD%/*}
 fi
 export PATH
+
+has() { command -v "$1" >/dev/null; }
 
 # What the script calls itself in what it says.
 who=setup

@@ -1,55 +1,98 @@
 #!/usr/bin/env bash
-# Makes a checkout on Debian 12 with Node.js and npm ready for the tests: npm's packages, Debian's packages, the releases
-# of etcd in Debian, the built binary. Does only what is missing; a second run changes nothing.
-# As root, missing Debian packages are installed; otherwise they are unpacked into .cache/root. The etcd packages are
-# always unpacked, into .cache/etcd/, because several releases cannot be installed at once.
+# Prepares a checkout for the demo and the tests: programs, npm packages, etcd, the binary. Does only what is missing, and
+# says so first. Only root with apt installs anything on the system; everybody else is told which programs are missing.
+# etcd is never installed, since its package starts a service: it is unpacked into .cache, or taken from PATH.
 #
-# Usage: test/setup.sh [--no-build | --npm-only | --demo | --prometheus]
-#   --demo: one release of etcd, and the packages that the demo needs
-#   --prometheus: all, and the programs that read the metrics
+# Usage: [ETCD=/path/to/etcd] test/setup.sh [--no-build | --npm-only | --demo | --prometheus]
+#   --demo: any one etcd, and only the programs that the demo needs
+#   --prometheus: everything, and the programs that read the metrics
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"
 cd "$checkout"
+mode=${1-}
 
-# binutils: strip, for the build. python3: the parent that acts as CTDB. iproute2, iptables: networks to cut.
-# procps: ps, for the demo. strace, openssl, faketime: what the binary opens, certificates, stepped clocks.
-debian_packages=(binutils faketime iproute2 iptables openssl procps python3 strace)
+# PROGRAM=PACKAGE. python3 is the parent that acts as CTDB. The optional ones are installed only where that is possible:
+# strip makes the binary smaller, the demo shows ps, and faketime is for test/fault, which needs root anyway.
+if [ "$mode" = --demo ]; then
+  programs=(python3=python3)
+  optional=(strip=binutils ps=procps)
+else
+  programs=(python3=python3 ps=procps ip=iproute2 iptables=iptables openssl=openssl strace=strace)
+  optional=(strip=binutils faketime=faketime)
+fi
 
 # Debian's releases, oldest first, and the names by which the tests ask for the etcd in each.
 releases=(bookworm=3.4 trixie=3.5-trixie forky=3.5-forky)
 
 # What reads the metrics: promtool, node_exporter, and a parser of OpenMetrics with the module that it imports.
-prometheus_packages=(prometheus prometheus-node-exporter python3-prometheus-client python3-decorator)
+# promtool is in the package prometheus up to Debian 12.
+prometheus_packages=(prometheus promtool prometheus-node-exporter python3-prometheus-client python3-decorator)
 
-mkdir -p "$cache"
+[ "$(uname -sm)" = 'Linux x86_64' ] || fail "the demo and the tests need Linux x86_64, and this is $(uname -sm)"
+mkdir -p "$cache" 2>/dev/null && [ -w "$cache" ] || fail "cannot write $cache: use a checkout of your own"
 exec 9>"$cache/setup.lock"
 flock 9
 
 . test/setup/npm.sh
 . test/setup/apt.sh
 
-install_npm_packages
-if [ "${1-}" = --npm-only ]; then exit; fi
-if [ "${1-}" = --demo ]; then
-  install_debian_packages binutils procps python3
-  unpack_etcd_releases "${releases[0]}"
-else
-  install_debian_packages "${debian_packages[@]}"
-  unpack_etcd_releases "${releases[@]}"
-  unpack_newer_etcd sid experimental
-fi
-if [ "${1-}" = --prometheus ]; then unpack_packages prometheus "${prometheus_packages[@]}"; fi
+has_own_etcd() { has "${ETCD:-etcd}" && has etcdctl; }
+has_any_etcd() { has_own_etcd || compgen -G "$cache/etcd/*/usr/bin/etcd" >/dev/null; }
 
-# The binary is built last, and only when something that it is made of is younger.
-build_if_stale() {
-  local binary=dist/ctdb_etcd_lock sources=() path
-  for path in src packaging/build build.mjs package.json package-lock.json; do
-    if [ -e "$path" ]; then sources+=("$path"); fi
+# Installs the missing programs, or names all of them at once.
+provide_programs() {
+  local pair missing=() packages=() remedy='install them'
+  if can_install; then programs+=("${optional[@]}"); fi
+  for pair in "${programs[@]}"; do
+    if ! has "${pair%=*}"; then missing+=("${pair%=*}") packages+=("${pair#*=}"); fi
   done
+  if can_install; then
+    install_debian_packages "${packages[@]}"
+    return
+  fi
+  if has apt-get; then
+    remedy="as root, run apt-get install ${packages[*]}"
+  elif ! has_any_etcd; then
+    has "${ETCD:-etcd}" || missing+=('etcd (or set ETCD=/path/to/etcd)')
+    has etcdctl || missing+=(etcdctl)
+  fi
+  if [ ${#missing[@]} -gt 0 ]; then
+    printf -v pair '%s, ' "${missing[@]}"
+    fail "missing in PATH: ${pair%, }; $remedy"
+  fi
+}
+
+provide_etcd() {
+  if [ -n "${ETCD-}" ]; then return; fi
+  if [ "$mode" != --demo ] && is_debian && { can_install || ! has_own_etcd; }; then
+    unpack_etcd_releases "${releases[@]}"
+    unpack_newer_etcd sid experimental
+  fi
+  has_any_etcd || unpack_packages distribution etcd-server etcd-client ||
+    fail 'cannot download etcd: put etcd and etcdctl into PATH, or set ETCD=/path/to/etcd'
+}
+
+# The binary is built only when something that it is made of is newer.
+build_if_stale() {
+  local binary=dist/ctdb_etcd_lock sources=(src packaging/build build.mjs package.json package-lock.json)
   if [ -x "$binary" ] && [ -z "$(find "${sources[@]}" -type f -newer "$binary" -print -quit)" ]; then return; fi
   say "building $binary"
   npm run --silent build
 }
 
-if [ "${1-}" != --no-build ]; then build_if_stale; fi
+if [ "$mode" = --npm-only ]; then
+  install_npm_packages
+  exit
+fi
+if [ -n "${ETCD-}" ]; then
+  [[ $("$ETCD" --version 2>/dev/null) == *'etcd Version'* ]] || fail "ETCD is \"$ETCD\", want the path of the program etcd"
+  has etcdctl || fail "etcdctl is neither beside $ETCD nor in PATH"
+fi
+provide_programs
+install_npm_packages
+provide_etcd
+if [ "$mode" = --prometheus ] && has apt-get; then
+  unpack_packages prometheus "${prometheus_packages[@]}" || say 'the tests with Prometheus will not run'
+fi
+if [ "$mode" != --no-build ]; then build_if_stale; fi

@@ -7,7 +7,7 @@ import { describe, test } from 'node:test';
 import { LOOK_MS } from '../../src/etcd/file-watch.ts';
 import { Authority, joinFiles, replaceFile } from '../support/certificates.ts';
 import { EtcdCluster, etcdPackageVersion } from '../support/etcd-cluster.ts';
-import { ADDED_RELEASES } from '../support/etcd-programs.ts';
+import { ADDED_RELEASES, DEFAULT_RELEASE, LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { hang, withFuseOn } from '../support/fuse.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import {
@@ -34,7 +34,7 @@ async function writeHalf(target, source) {
 }
 
 void describe('a holder', { concurrency: true }, () => {
-  for (const release of ['3.5-forky', '3.4', ...ADDED_RELEASES]) {
+  for (const release of new Set([LATEST_RELEASE, DEFAULT_RELEASE, ...ADDED_RELEASES])) {
     test(`on etcd ${etcdPackageVersion(release)} lives through logins that expire, restarts, new certificates, users and roles with one lease`, async (t) => {
       await using stack = new AsyncDisposableStack();
       const directory = await temporaryDirectory('life');

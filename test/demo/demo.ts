@@ -2,12 +2,13 @@
 // the packed binary and etcd really do; a step that does not happen as told ends the demo with an error.
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
+import { hasProgram } from '../../packaging/release/tools.ts';
 import { EtcdCluster, etcdPackageVersion } from '../support/etcd-cluster.ts';
 import { DEFAULT_RELEASE } from '../support/etcd-programs.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram, MutexParent } from '../support/mutex-parent.ts';
 import { inPidNamespace } from '../support/namespaces.ts';
-import { childrenOf, isRunning, runChecked } from '../support/processes.ts';
+import { childrenOf, isRunning, run, runChecked } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
 
 // Samba's own pause: after a "1", recoverd tries again when the leader broadcast has timed out again.
@@ -38,9 +39,9 @@ function answerTime(helper) {
 async function attempt(node, bench) {
   const helper = await node.parent.run({ env: bench.environment });
   const byte = await helper.answer();
-  const meaning = { '0': 'held', '1': 'another node holds it', '3': 'error' }[byte];
+  const meaning = { '0': 'held', '1': 'contention', '3': 'error' }[byte];
   say(
-    `node ${node.name}: helper ${helper.pid} answered "${byte}" (${meaning ?? 'no such answer'}) after ${answerTime(helper)}`,
+    `node ${node.name}: helper ${helper.pid} answered "${byte}" (${meaning ?? 'unknown answer'}) after ${answerTime(helper)}`,
   );
   if (helper.stderr !== '') say(`node ${node.name}: its stderr: ${helper.stderr}`);
   return helper;
@@ -54,11 +55,32 @@ async function showLock(cluster) {
 }
 
 async function showProcesses(...helpers) {
+  if (!hasProgram('ps')) return;
   const pids = helpers.flatMap(({ pid }) => [pid, ...childrenOf(pid)]);
   show(
     `ps -o pid,ppid,stat,rss,args -p ${pids.join(',')}`,
     await runChecked('ps', ['-ww', '-o', 'pid,ppid,stat,rss,args', '-p', pids.join(',')]),
   );
+}
+
+async function showExpiry(cluster, bench, holder, c) {
+  say(`kill -KILL ${holder.pid}`);
+  const killedAtMs = performance.now();
+  process.kill(holder.pid, 'SIGKILL');
+  await holder.exited();
+  let last = await attempt(c, bench);
+  while (last.bytes !== '0') {
+    assert.equal(last.bytes, '1');
+    assert.ok(performance.now() - killedAtMs < 30_000, 'the lease should have expired');
+    const againAtMs = performance.now() + CTDB_LEADER_TIMEOUT_MS;
+    await waitFor('CTDB’s leader timeout', () => performance.now() >= againAtMs);
+    last = await attempt(c, bench);
+  }
+  say(
+    `node C holds the lock ${((performance.now() - killedAtMs) / 1_000).toFixed(1)} s after the kill; the lease TTL is 9 s`,
+  );
+  await showLock(cluster);
+  await last.release();
 }
 
 async function demo(cluster, bench, nodes) {
@@ -68,13 +90,13 @@ async function demo(cluster, bench, nodes) {
   show('etcdctl endpoint status', await cluster.etcdctl(['endpoint', 'status', '--write-out=table']));
   await showLock(cluster);
 
-  title('Node A’s CTDB runs its helper: the lock is free.');
+  title('CTDB on node A starts its helper, which acquires the lock.');
   const first = await attempt(a, bench);
   assert.equal(first.bytes, '0');
   await showLock(cluster);
   await showProcesses(first);
 
-  title('Node B’s CTDB tries too: contention, and its helper leaves nothing behind.');
+  title('Node B tries too: contention. It leaves no key and no lease in etcd.');
   const contender = await attempt(b, bench);
   assert.equal(contender.bytes, '1');
   await contender.exited();
@@ -82,7 +104,7 @@ async function demo(cluster, bench, nodes) {
   assert.equal(leases.length, 1);
   show('etcdctl lease list', await cluster.etcdctl(['lease', 'list']));
 
-  title('The raft leader among the members is killed: the lock is kept.');
+  title('The raft leader of etcd is killed. Node A keeps the lock.');
   const leader = cluster.member(await cluster.leaderIndex());
   say(`kill -KILL ${leader.pid}   # ${leader.name}, ${leader.endpoint}`);
   await leader.stop('SIGKILL');
@@ -111,7 +133,7 @@ async function demo(cluster, bench, nodes) {
   await leader.healthy();
   say(`${leader.name} is back`);
 
-  title('Node A’s CTDB lets go (SIGTERM), and node B takes over.');
+  title('Node A releases the lock (SIGTERM), and node B takes over.');
   const exit = await first.release();
   assert.equal(exit.status, 0);
   say(`node A: helper ${first.pid} exited with status ${exit.status}`);
@@ -119,39 +141,20 @@ async function demo(cluster, bench, nodes) {
   const third = await attempt(b, bench);
   assert.equal(third.bytes, '0');
 
-  title(
-    'Node B’s helper is killed (SIGKILL): on the same host its death is certain, and the lock is free at once.',
-  );
+  title('The holder is killed (SIGKILL). A helper on the same host reclaims the lock at once.');
   say(`kill -KILL ${third.pid}`);
   process.kill(third.pid, 'SIGKILL');
   await third.exited();
   const fourth = await attempt(a, bench);
   assert.equal(fourth.bytes, '0');
 
-  title(
-    'Node A’s helper is killed too; node C cannot see A’s processes, as from another host, and waits for the lease.',
-  );
-  say(`kill -KILL ${fourth.pid}`);
-  const killedAtMs = performance.now();
-  process.kill(fourth.pid, 'SIGKILL');
-  await fourth.exited();
-  let last = await attempt(c, bench);
-  while (last.bytes !== '0') {
-    assert.equal(last.bytes, '1');
-    assert.ok(performance.now() - killedAtMs < 30_000, 'the lease ended long ago');
-    const againAtMs = performance.now() + CTDB_LEADER_TIMEOUT_MS;
-    await waitFor('CTDB’s leader time-out', () => performance.now() >= againAtMs);
-    last = await attempt(c, bench);
-  }
-  say(
-    `node C holds the lock ${((performance.now() - killedAtMs) / 1_000).toFixed(1)} s after the kill; the lease is 9 s`,
-  );
-  await showLock(cluster);
+  title('The holder is killed again. Node C, as if on another host, waits until the lease expires.');
+  if (c.parent === undefined) {
+    say('Not shown: this step needs a PID namespace, which this user may not create.');
+    await fourth.release();
+  } else await showExpiry(cluster, bench, fourth, c);
 
-  title(
-    'Node C’s CTDB lets go; node A holds, and its CTDB is killed: no signal reaches the helper, which notices itself.',
-  );
-  await last.release();
+  title('CTDB itself is killed on the holder’s node. The helper notices, releases the lock and exits.');
   const orphan = await attempt(a, bench);
   assert.equal(orphan.bytes, '0');
   say(`kill -KILL ${a.parent.pid}   # the parent of helper ${orphan.pid}`);
@@ -160,15 +163,24 @@ async function demo(cluster, bench, nodes) {
   await waitFor('the helper is gone', () => !isRunning(orphan.pid));
   const tookS = (performance.now() - diedAtMs) / 1_000;
   assert.ok(tookS < 3);
-  say(`helper ${orphan.pid} is gone ${tookS.toFixed(1)} s later`);
+  say(`helper ${orphan.pid} exited ${tookS.toFixed(1)} s later`);
   await showLock(cluster);
   show('etcdctl lease list', await cluster.etcdctl(['lease', 'list']));
   assert.deepEqual(await bench.leftovers(), []);
 }
 
+process.on('uncaughtException', (error) => {
+  console.error(`\nThe demo failed: ${error.message}`);
+  process.exit(1);
+});
+
 const etcdVersion = etcdPackageVersion(DEFAULT_RELEASE);
 console.log(`CTDB’s cluster lock in etcd, on ${hostname()}`);
 say((await runChecked(helperProgram(), ['--version'])) + `etcd ${etcdVersion}`);
+
+// Node C has a PID namespace, so that it cannot see whether a holder is alive. Containers and some distributions forbid it.
+const [unshare, ...unshareArgs] = inPidNamespace('asChild');
+const hasNamespace = (await run(unshare, [...unshareArgs, 'true'])).status === 0;
 
 const pids = [];
 {
@@ -177,7 +189,7 @@ const pids = [];
   await using bench = await LockBench.make(cluster);
   await using nodeA = MutexParent.start();
   await using nodeB = MutexParent.start();
-  await using nodeC = MutexParent.start(inPidNamespace('asChild'));
+  await using nodeC = hasNamespace ? MutexParent.start([unshare, ...unshareArgs]) : undefined;
   await demo(cluster, bench, [
     { name: 'A', parent: nodeA },
     { name: 'B', parent: nodeB },
@@ -188,4 +200,4 @@ const pids = [];
 
 title('Cleaned up.');
 assert.deepEqual(pids.filter(isRunning), []);
-say('No etcd and no helper is left running, and the members’ data is removed.');
+say('No process is left, and etcd’s data is removed.');

@@ -8,7 +8,7 @@ import { connect as tlsConnect } from 'node:tls';
 import { EtcdError } from '../../src/base/errors.ts';
 import { Authority, encryptKey, joinFiles } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
-import { LATEST_RELEASE } from '../support/etcd-programs.ts';
+import { needsRelease } from '../support/etcd-programs.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { errorOf, reach, withinMs } from '../support/transport.ts';
 
@@ -97,9 +97,10 @@ test('insecure_skip_verify takes a certificate that has expired, is not yet vali
 });
 
 for (const cipher of ['TLS 1.2', 'TLS 1.3']) {
-  void describe(`a member that wants client certificates, over ${cipher}`, () => {
+  const needs = cipher === 'TLS 1.2' ? needsRelease('3.5-forky') : {};
+  void describe(`a member that wants client certificates, over ${cipher}`, needs, () => {
     const cluster = EtcdCluster.forSuite({
-      release: cipher === 'TLS 1.2' ? LATEST_RELEASE : undefined,
+      release: cipher === 'TLS 1.2' ? '3.5-forky' : undefined,
       tls: { caFile: authority.certFile, ...server, clientCertAuth: true },
       args: cipher === 'TLS 1.2' ? ['--tls-max-version=TLS1.2'] : [],
     });

@@ -8,7 +8,7 @@ import { makeRealClock } from '../../src/process/real-clock.ts';
 import { lookForV2Lock } from '../../src/etcd/v2-lock.ts';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster, ETCD_RELEASES } from '../support/etcd-cluster.ts';
-import { releaseThatTakes } from '../support/etcd-programs.ts';
+import { needsEtcdOption, releaseThatTakes } from '../support/etcd-programs.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { configWith } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
@@ -40,7 +40,7 @@ const findAt = async (endpoints, wishes = {}, by = clock) => {
 };
 const find = (etcd) => findAt(endpointsOf(etcd));
 
-void describe('a lock in etcd v2', () => {
+void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
   void it('is found, with the node that holds it, until it ends', async () => {
     await using etcd = await EtcdCluster.start({
       release: releaseThatTakes('--enable-v2'),

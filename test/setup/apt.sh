@@ -1,14 +1,36 @@
-# Sourced by test/setup.sh.
+# Sourced by test/setup.sh, and by the set-ups of the longer suites.
+
+can_install() { [ "$(id -u)" -eq 0 ] && has apt-get; }
+is_debian() { has apt-get && grep -qsx ID=debian /etc/os-release; }
+
+# Runs a command, and shows the end of its output only when it fails.
+quietly() {
+  local output
+  if output=$("$@" 2>&1 </dev/null); then return; fi
+  tail -n 5 <<<"$output" >&2
+  return 1
+}
 
 # apt with a state of its own, so that nothing needs root and the machine's package lists stay as they are.
-# Usage: private_apt DIR COMMAND [ARGS]; DIR holds sources.list, lists/ and archives/.
+# Usage: private_apt DIR COMMAND [ARGS]; DIR holds lists/, archives/, and sources.list unless the machine's sources count.
 private_apt() {
-  local state=$1 command=$2
+  local state=$1 command=$2 sources=()
   shift 2
-  "$command" -q \
-    -o Dir::Etc::SourceList="$state/sources.list" -o Dir::Etc::SourceParts=/dev/null \
+  if [ -e "$state/sources.list" ]; then
+    sources=(-o Dir::Etc::SourceList="$state/sources.list" -o Dir::Etc::SourceParts=/dev/null)
+  fi
+  "$command" -q "${sources[@]}" -o Acquire::Languages=none \
     -o Dir::State::Lists="$state/lists" -o Dir::Cache="$state" -o Dir::Cache::Archives="$state/archives" \
     -o Debug::NoLocking=1 -o APT::Sandbox::User="$(id -un)" "$@"
+}
+
+new_apt_state() { rm -rf "$1" && mkdir -p "$1"/{lists/partial,archives/partial,debs}; }
+
+# Usage: download_and_unpack STATE DIR PACKAGE…
+download_and_unpack() {
+  local state=$1 root=$2 deb
+  (cd "$state/debs" && quietly private_apt "$state" apt-get download "${@:3}") || return
+  for deb in "$state"/debs/*.deb; do dpkg -x "$deb" "$root" && rm "$deb" || return; done
 }
 
 # The address of the Debian archive that this machine's own package sources name.
@@ -21,69 +43,46 @@ debian_mirror() {
 }
 
 install_debian_packages() {
-  local missing=() package
+  local missing=() package lists options status=0
   for package; do
     if [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" != installed ]; then missing+=("$package"); fi
   done
   if [ ${#missing[@]} -eq 0 ]; then return; fi
-  if [ "$(id -u)" -eq 0 ]; then
-    say "installing ${missing[*]}"
-    # Another set-up, or the machine itself, may be at it just now. apt waits for dpkg when it is told to, and never for the
-    # lists; therefore they are fetched once more.
-    local lists options
-    lists=$(mktemp -d)
-    chmod 755 "$lists"
-    options=(-qy -o DPkg::Lock::Timeout=300 -o Dir::State::Lists="$lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
-    apt-get "${options[@]}" update
-    DEBIAN_FRONTEND=noninteractive apt-get "${options[@]}" install --no-install-recommends "${missing[@]}"
-    rm -rf "$lists"
-  else
-    unpack_debian_packages "${missing[@]}"
-  fi
+  can_install || fail "this needs Debian's packages: as root, run apt-get install ${missing[*]}"
+  say "installing on this system, with apt-get: ${missing[*]}"
+  # Another apt may be running. It can be told to wait for dpkg's lock but not for that of the lists, so we fetch our own.
+  lists=$(mktemp -d)
+  chmod 755 "$lists"
+  options=(-qy -o DPkg::Lock::Timeout=300 -o Dir::State::Lists="$lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
+  # A broken third-party source fails the update, although the packages can be installed.
+  quietly apt-get "${options[@]}" update || true
+  DEBIAN_FRONTEND=noninteractive quietly apt-get "${options[@]}" install --no-install-recommends "${missing[@]}" || status=$?
+  rm -rf "$lists"
+  [ "$status" -eq 0 ] || fail "apt-get cannot install ${missing[*]}"
 }
 
-# Without root: the missing packages and what they need, unpacked side by side into .cache/root.
-unpack_debian_packages() {
-  local stamp=$cache/root/.unpacked state=$cache/apt/own deb
-  if [ "$(cat "$stamp" 2>/dev/null)" = "$*" ]; then return; fi
-  say "unpacking $* into .cache/root"
-  mkdir -p "$state/lists/partial" "$state/archives/partial" "$cache/root"
-  # The machine's own sources: a list of lists, since private_apt reads one file only.
-  apt-get -q -o Debug::NoLocking=1 -o Dir::State::Lists="$state/lists" -o Dir::Cache="$state" update
-  apt-get -qy -o Debug::NoLocking=1 -o Dir::State::Lists="$state/lists" -o Dir::Cache="$state" \
-    -o Dir::Cache::Archives="$state/archives" install --download-only --no-install-recommends "$@"
-  for deb in "$state"/archives/*.deb; do dpkg -x "$deb" "$cache/root"; done
-  printf '%s' "$*" >"$stamp"
-  rm -rf "$state"
-}
-
+# Unpacks the etcd of each release of Debian as .cache/etcd/VERSION/, with a link .cache/etcd/NAME to it.
 # Usage: unpack_etcd_releases CODENAME=NAME…, oldest release first.
-# Each ends as .cache/etcd/VERSION/ with a link .cache/etcd/NAME to it.
 unpack_etcd_releases() {
-  local release name missing=
+  local release codename name
   for release; do
-    if [ ! -x "$cache/etcd/${release#*=}/usr/bin/etcdctl" ]; then missing=yes; fi
+    codename=${release%=*} name=${release#*=}
+    if [ -x "$cache/etcd/$name/usr/bin/etcdctl" ]; then continue; fi
+    say "downloading the etcd of Debian $codename into .cache/etcd"
+    { fetch_lists "$codename" && unpack_etcd "$codename" "$name"; } || say "the tests on etcd $name will not run"
   done
-  if [ -n "$missing" ]; then
-    local mirror keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-    mirror=$(debian_mirror)
-    for release; do unpack_etcd "$mirror" "${release%%=*}" "${release#*=}"; done
-    rm -rf "$cache/apt"
-  fi
-  for release; do
-    name=${release#*=}
-    say "etcd $name is $(readlink "$cache/etcd/$name")"
-  done
+  rm -rf "$cache/apt"
 }
 
-# Looks once a day whether Debian has 3.6 or a later line of etcd where the next release is made, and unpacks it under the name
-# of its line, such as `3.6`. That it cannot look is no failure: nothing depends on it.
+# Looks once a day for etcd 3.6 or later in Debian's development releases, and unpacks it under a name such as `3.6`.
+# Nothing depends on it, so a failure is only reported.
 # Usage: unpack_newer_etcd CODENAME…
 unpack_newer_etcd() {
   local stamp=$cache/etcd/.looked-for-newer codename
   if [ -n "$(find "$stamp" -mmin -1440 2>/dev/null)" ]; then return; fi
+  say "looking for etcd 3.6 or later in Debian: $*"
   for codename; do
-    if ! (unpack_if_newer "$codename"); then say "cannot look for a newer etcd in Debian $codename"; fi
+    unpack_if_newer "$codename" || say "cannot look for a newer etcd in Debian $codename"
   done
   rm -rf "$cache/apt"
   touch "$stamp"
@@ -96,67 +95,55 @@ newer_line_of() {
   if [ -n "$line" ] && dpkg --compare-versions "$line" ge 3.6; then printf '%s\n' "$line"; fi
 }
 
-# One release's etcd when that is of a line from 3.6 on.
+etcd_version_in() { private_apt "$cache/apt/$1" apt-cache madison etcd-server | awk -F ' *[|] *' 'NR == 1 { print $2 }'; }
+
 unpack_if_newer() {
-  local codename=$1 state=$cache/apt/$1 keyring version line
-  keyring=$(find "$cache/etcd" -maxdepth 1 -name 'debian-archive-keyring.*' | head -n 1)
-  keyring=${keyring:-/usr/share/keyrings/debian-archive-keyring.gpg}
-  fetch_lists "$(debian_mirror)" "$codename" || return 1
-  version=$(private_apt "$state" apt-cache madison etcd-server | awk -F ' *[|] *' 'NR == 1 { print $2 }')
+  local codename=$1 version line
+  fetch_lists "$codename" || return
+  version=$(etcd_version_in "$codename")
   line=$(newer_line_of "$version")
-  if [ -z "$line" ]; then
-    say "Debian $codename has no etcd from 3.6 on (${version:-none at all})"
-  elif [ ! -x "$cache/etcd/$version/usr/bin/etcdctl" ]; then
-    unpack_etcd "$(debian_mirror)" "$codename" "$line" && say "etcd $line is $version"
+  if [ -n "$line" ] && [ ! -x "$cache/etcd/$version/usr/bin/etcdctl" ]; then
+    say "downloading etcd $version into .cache/etcd"
+    unpack_etcd "$codename" "$line"
   fi
 }
 
-# Makes the state of a private apt for one release of Debian, and fetches its lists. Reads `keyring`.
+# Fetches the lists of one release of Debian. Each release ships the keys that sign the next one, so the chain of trust
+# starts with the machine's own keyring and goes on with the last one that unpack_etcd has kept.
 fetch_lists() {
-  local mirror=$1 codename=$2 state=$cache/apt/$2
-  mkdir -p "$state/lists/partial" "$state/archives/partial" "$state/debs" "$cache/etcd"
-  printf 'deb [signed-by=%s] %s %s main\n' "$keyring" "$mirror" "$codename" >"$state/sources.list"
-  private_apt "$state" apt-get -o APT::Update::Error-Mode=any update
+  local codename=$1 state=$cache/apt/$1 keyrings=/usr/share/keyrings/debian-archive-keyring.gpg
+  local kept=$cache/etcd/debian-archive-keyring.gpg
+  if [ -e "$kept" ]; then keyrings+=,$kept; fi
+  new_apt_state "$state"
+  mkdir -p "$cache/etcd"
+  printf 'deb [signed-by=%s] %s %s main\n' "$keyrings" "$(debian_mirror)" "$codename" >"$state/sources.list"
+  quietly private_apt "$state" apt-get -o APT::Update::Error-Mode=any update
 }
 
-# Fetches one release's etcd. Reads and sets `keyring`: each release of Debian ships the keys that sign the next one,
-# and its archive was verified by the keys of the one before, so the chain starts with the machine's own keyring.
+# Usage: unpack_etcd CODENAME NAME, after fetch_lists
 unpack_etcd() {
-  local mirror=$1 codename=$2 name=$3 state=$cache/apt/$2 version deb
-  fetch_lists "$mirror" "$codename"
-  (cd "$state/debs" && private_apt "$state" apt-get download etcd-server etcd-client)
-  # experimental has no keyring of its own: it is signed as the others are.
-  if (cd "$state/debs" && private_apt "$state" apt-get download debian-archive-keyring); then
-    dpkg -x "$(echo "$state"/debs/debian-archive-keyring_*.deb)" "$state/keys"
-    keyring=$(find "$state/keys/usr/share/keyrings" -name 'debian-archive-keyring.*' | sort | head -n 1)
-    # Kept for a look at later releases.
-    rm -f "$cache"/etcd/debian-archive-keyring.*
-    cp "$keyring" "$cache/etcd/debian-archive-keyring.${keyring##*.}"
-    keyring=$(echo "$cache"/etcd/debian-archive-keyring.*)
+  local name=$2 state=$cache/apt/$1 version
+  # experimental has no keyring of its own.
+  if download_and_unpack "$state" "$state/keys" debian-archive-keyring 2>/dev/null; then
+    cp "$(compgen -G "$state/keys/usr/share/keyrings/debian-archive-keyring.*" | head -n 1)" "$cache/etcd/debian-archive-keyring.gpg"
   fi
-
-  version=$(dpkg-deb -f "$(echo "$state"/debs/etcd-server_*.deb)" Version)
-  rm -rf "$cache/etcd/$version.new" "${cache:?}/etcd/$version"
-  for deb in "$state"/debs/etcd-*.deb; do dpkg -x "$deb" "$cache/etcd/$version.new"; done
-  "$cache/etcd/$version.new/usr/bin/etcd" --version >/dev/null || fail "etcd $version of $codename does not run here"
-  mv "$cache/etcd/$version.new" "$cache/etcd/$version"
-  ln -sfn "$version" "$cache/etcd/$name"
+  download_and_unpack "$state" "$state/etcd" etcd-server etcd-client && quietly "$state/etcd/usr/bin/etcd" --version || return
+  version=$(etcd_version_in "$1")
+  rm -rf "$cache/etcd/${version:?}"
+  mv "$state/etcd" "$cache/etcd/$version" && ln -sfn "$version" "$cache/etcd/$name"
 }
 
-# Unpacks packages of the machine's own release into .cache/NAME, without what they need: programs that stand by themselves,
-# whose packages would start services when they are installed.
+# Unpacks those of the packages that the machine's own release has into .cache/NAME, without their dependencies: for
+# self-contained programs whose packages would start services.
 # Usage: unpack_packages NAME PACKAGE…
 unpack_packages() {
-  local name=$1 state=$cache/apt/$1 root=$cache/$1 deb
+  local name=$1 state=$cache/apt/$1 packages
   shift
-  if [ "$(cat "$root/.unpacked" 2>/dev/null)" = "$*" ]; then return; fi
-  say "unpacking $* into .cache/$name"
-  rm -rf "$root" "$state"
-  mkdir -p "$state/lists/partial" "$state/archives/partial" "$state/debs" "$root"
-  apt-get -q -o Debug::NoLocking=1 -o Dir::State::Lists="$state/lists" -o Dir::Cache="$state" update
-  (cd "$state/debs" && apt-get -q -o Debug::NoLocking=1 -o APT::Sandbox::User="$(id -un)" \
-    -o Dir::State::Lists="$state/lists" -o Dir::Cache="$state" -o Dir::Cache::Archives="$state/archives" download "$@")
-  for deb in "$state"/debs/*.deb; do dpkg -x "$deb" "$root"; done
-  rm -rf "$state"
-  printf '%s' "$*" >"$root/.unpacked"
+  if [ -d "$cache/$name/usr" ]; then return; fi
+  say "downloading into .cache/$name: $*"
+  new_apt_state "$state"
+  quietly private_apt "$state" apt-get update || true
+  mapfile -t packages < <(private_apt "$state" apt-cache madison "$@" | awk '!seen[$1]++ { print $1 }')
+  [ ${#packages[@]} -gt 0 ] && download_and_unpack "$state" "$state/root" "${packages[@]}" || return
+  mv -T "$state/root" "$cache/$name" && rm -rf "$state"
 }

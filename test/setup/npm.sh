@@ -19,16 +19,12 @@ npm_packages_match() {
 }
 
 install_npm_packages() {
-  command -v node >/dev/null && command -v npm >/dev/null || fail 'install nodejs and npm'
-  if npm_packages_match; then return; fi
-  # Adds and removes single packages in seconds; npm ci fetches all of them anew.
-  if [ -d node_modules ]; then
-    say 'npm install'
-    npm install --no-save --prefer-offline --no-audit --no-fund --loglevel=error || true
-    if npm_packages_match; then return; fi
+  has node && has npm || fail 'missing in PATH: node or npm; install them'
+  if ! npm_packages_match; then
+    say 'installing the npm packages of package-lock.json into node_modules'
+    # Adds and removes single packages in seconds; npm ci fetches all of them anew.
+    if [ -d node_modules ]; then quietly npm install --no-save --prefer-offline --no-audit || true; fi
+    npm_packages_match || npm ci --no-audit || fail 'npm ci failed'
   fi
-  say 'npm ci'
-  # Node is only the launcher here: the packages that want a newer one run on the runtime in node_modules, so npm's warnings
-  # about the version do not apply.
-  npm ci --no-audit --no-fund --loglevel=error
+  [ -x node_modules/.bin/node ] || fail 'node_modules has no Node.js: run npm ci --include=optional'
 }

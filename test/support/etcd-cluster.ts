@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before } from 'node:test';
 import { dataParent } from './data-parent.ts';
 import { metricsOf, sumOf } from './etcd-metrics.ts';
-import { DEFAULT_RELEASE, etcdProgram, etcdTakes, hasProgram } from './etcd-programs.ts';
+import { etcdProgram, etcdTakes, hasProgram, releaseOrDefault } from './etcd-programs.ts';
 import { freePort } from './ports.ts';
 import { removeTemporaryDirectory, run, runChecked, spawnTied, temporaryDirectory } from './processes.ts';
 import { waitFor } from './wait.ts';
@@ -129,7 +129,7 @@ export class EtcdCluster {
   }
 
   async #begin(options) {
-    this.release = options.release ?? DEFAULT_RELEASE;
+    this.release = releaseOrDefault(options.release);
     this.#tls = options.tls;
     const directory = await temporaryDirectory('etcd', options.onDisk === true ? tmpdir() : dataParent());
     this.#directory = directory;

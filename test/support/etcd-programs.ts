@@ -1,13 +1,14 @@
-// The etcd programs that the tests run: those of Debian's releases, which test/setup.sh unpacks, and any that ETCD_DIR_… names.
+// The etcd programs that the tests run: those of Debian's releases, which test/setup.sh unpacks, any that ETCD_DIR_… names,
+// and the machine's own: the one that ETCD names or, where none of Debian's is there, the one in PATH.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const CACHE = fileURLToPath(new URL('../../.cache/etcd/', import.meta.url));
 
-/** The releases that test/setup.sh always unpacks, by Debian release: bookworm, trixie, forky. */
-const DEBIAN_RELEASES = ['3.4', '3.5-trixie', '3.5-forky'];
+/** The releases that test/setup.sh unpacks on Debian, by Debian release: bookworm, trixie, forky. */
+export const DEBIAN_RELEASES = ['3.4', '3.5-trixie', '3.5-forky'];
 
 const VARIABLE = /^ETCD_DIR_(\w+)$/;
 
@@ -27,6 +28,18 @@ function foldersOf(environment) {
 
 const FOLDERS = foldersOf(process.env);
 
+const { ETCD = '', PATH = '' } = process.env;
+const UNPACKED = DEBIAN_RELEASES.filter((release) => existsSync(join(CACHE, release)));
+/** The label of the machine's own etcd, if that is used. */
+const LOCAL = ETCD !== '' || UNPACKED.length === 0 ? ['local'] : [];
+
+function localProgram(name) {
+  if (name === 'etcd' && ETCD !== '') return ETCD;
+  const downloaded = join(CACHE, '../distribution/usr/bin');
+  const folders = [...(ETCD === '' ? [] : [dirname(ETCD)]), ...PATH.split(':')];
+  return join(folders.find((folder) => existsSync(join(folder, name))) ?? downloaded, name);
+}
+
 /** Later releases than the three, which test/setup.sh has found in Debian. */
 function newerInCache() {
   if (!existsSync(CACHE)) return [];
@@ -39,17 +52,23 @@ function newerInCache() {
 export const ADDED_RELEASES = [...new Set([...newerInCache(), ...FOLDERS.keys()])];
 
 /** Every release that the tests can run. */
-export const ETCD_RELEASES = [...new Set([...DEBIAN_RELEASES, ...ADDED_RELEASES])];
+export const ETCD_RELEASES = [...new Set([...UNPACKED, ...LOCAL, ...ADDED_RELEASES])];
 
-const CHOSEN = process.env['ETCD_RELEASE'];
+const CHOSEN = process.env['ETCD_RELEASE'] ?? LOCAL[0];
 
-/** What a cluster runs that names no release: `ETCD_RELEASE`, or else that of Debian 12. */
-export const DEFAULT_RELEASE = CHOSEN ?? DEBIAN_RELEASES[0];
+/** What a cluster runs that names no release: `ETCD_RELEASE`, the machine's own, or else that of Debian 12. */
+export const DEFAULT_RELEASE = CHOSEN ?? UNPACKED[0];
 
-/** What tests run that need no old release: `ETCD_RELEASE`, or else the last of Debian's. */
-export const LATEST_RELEASE = CHOSEN ?? DEBIAN_RELEASES[2];
+/** What tests run that need no old release: `ETCD_RELEASE`, the machine's own, or else the last of Debian's. */
+export const LATEST_RELEASE = CHOSEN ?? UNPACKED.at(-1);
+
+/** Tests name one of Debian's releases to spread the suite over all of them. Where it is missing, any other will do. */
+export function releaseOrDefault(release = DEFAULT_RELEASE) {
+  return DEBIAN_RELEASES.includes(release) && !ETCD_RELEASES.includes(release) ? DEFAULT_RELEASE : release;
+}
 
 function placeOf(release, name) {
+  if (LOCAL.includes(release)) return localProgram(name);
   return join(FOLDERS.get(release) ?? join(CACHE, release, 'usr/bin'), name);
 }
 
@@ -65,7 +84,7 @@ export function etcdProgram(release, name) {
   if (existsSync(program)) return program;
   throw new Error(
     folder === undefined
-      ? `Cannot find ${program}: run test/setup.sh, or set ETCD_DIR_<LABEL> to a folder with etcd and etcdctl`
+      ? `Cannot find ${program}: run test/setup.sh, or set ETCD=/path/to/etcd`
       : `Cannot find ${name} in ${folder}, which a variable ETCD_DIR_… names`,
   );
 }
@@ -103,6 +122,18 @@ export function releaseThatTakes(option) {
   const found = [DEFAULT_RELEASE, ...ETCD_RELEASES].find((release) => etcdTakes(release, option));
   if (found === undefined) throw new Error(`No etcd here takes ${option}: run test/setup.sh`);
   return found;
+}
+
+/** Options of a test that list it as not run where a release is missing. */
+export function needsRelease(release) {
+  return { skip: !ETCD_RELEASES.includes(release) && `needs etcd ${release}` };
+}
+
+/** Options of a test that list it as not run where no etcd takes `option`. */
+export function needsEtcdOption(option) {
+  return {
+    skip: !ETCD_RELEASES.some((release) => etcdTakes(release, option)) && `needs an etcd with ${option}`,
+  };
 }
 
 /** The exact version for people: that of the Debian package, such as `3.4.23-4+b4`, else the program's own. */

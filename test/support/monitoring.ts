@@ -1,6 +1,7 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { runChecked } from './processes.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
@@ -9,10 +10,24 @@ const UNPACKED = join(CHECKOUT, '.cache/prometheus/usr');
 /** The alerts that the packages bring. */
 export const ALERTS = join(CHECKOUT, 'packaging/monitoring/ctdb-etcd-lock.rules.yml');
 
-/** A program of Debian's prometheus or prometheus-node-exporter, which test/setup.sh has unpacked. */
+const PYTHON_ENV = { ...process.env, PYTHONPATH: join(UNPACKED, 'lib/python3/dist-packages') };
+
+/** A program of Prometheus: the one that test/setup.sh has unpacked, else the one in PATH. */
 export function prometheusProgram(name) {
-  return join(UNPACKED, 'bin', name);
+  const unpacked = join(UNPACKED, 'bin', name);
+  return existsSync(unpacked) ? unpacked : name;
 }
+
+const isComplete = [
+  [prometheusProgram('promtool'), '--version'],
+  [prometheusProgram('prometheus-node-exporter'), '--version'],
+  ['python3', '-c', 'import prometheus_client'],
+].every(([program, ...args]) => spawnSync(program, args, { env: PYTHON_ENV }).status === 0);
+
+/** Options of a test that list it as not run where a reader of the metrics is missing. */
+export const NEEDS_PROMETHEUS = {
+  skip: !isComplete && "needs promtool, prometheus-node-exporter and Python's prometheus_client",
+};
 
 /** Runs `promtool ARGS` with `input` as its standard input. */
 export async function promtool(args, input = '') {
@@ -37,7 +52,7 @@ export async function readOpenMetrics(text) {
   const json = await runChecked(
     'python3',
     ['-c', `import io, sys\nsys.stdin = io.StringIO(sys.argv[1])\n${READER}`, text],
-    { env: { ...process.env, PYTHONPATH: join(UNPACKED, 'lib/python3/dist-packages') } },
+    { env: PYTHON_ENV },
   );
   const families = JSON.parse(json);
   return new Map(
