@@ -58,6 +58,7 @@ export type Timing = Readonly<ReturnType<typeof timingOf>>;
 
 export function timingOf(config: Pick<Config, 'ttlMs' | 'refreshMs' | 'readTimeoutMs'>) {
   const attemptMs = Math.min(attemptMsOf(config.ttlMs), config.readTimeoutMs ?? Infinity);
+  const renewalShareMs = (windowMsOf(config.ttlMs) - config.refreshMs) * ATTEMPT_SHARE;
   return {
     /** The TTL that the helper asks for. The TTL in the server's answer counts. */
     ttlMs: config.ttlMs,
@@ -67,6 +68,8 @@ export function timingOf(config: Pick<Config, 'ttlMs' | 'refreshMs' | 'readTimeo
     marginMs: marginMsOf,
     /** Limit for one attempt on one member. */
     attemptMs,
+    /** The same for a renewal: a quarter of the time to its deadline, so that a longer `lock_ttl` helps with a slow etcd. */
+    longestAttemptMs: Math.min(Math.max(attemptMs, renewalShareMs), config.readTimeoutMs ?? Infinity),
     /**
      * Limit for one attempt in which the member checks a password before the call. bcrypt takes 70 ms at etcd's default
      * cost of 10, twice as much with each step. Measured: 1.2 s at 14 and 2.4 s at 15. Other members are asked meanwhile.

@@ -14,6 +14,7 @@ test('the defaults give the times of the design', () => {
     ttlMs: 9_000,
     refreshMs: 2_000,
     attemptMs: 1_500,
+    longestAttemptMs: 1_500,
     loginMs: 4_500,
     hedgeDelayMs: 250,
     retryDelayMs: 100,
@@ -63,4 +64,12 @@ test('for every lock_ttl, the times fit into each other and into the promises', 
       assert.ok(answerMs < 4_000 && releaseMs < 2_000 && timing.parentCheckMs <= 1_000);
     }
   }
+});
+
+void test('a longer lock_ttl gives a renewal longer attempts, unless refresh or read_timeout forbid it', () => {
+  const longestMs = (keys) => timingOf({ ...DEFAULTS, ttlMs: 30_000, ...keys }).longestAttemptMs;
+  assert.deepEqual(
+    [{}, { refreshMs: 20_000 }, { readTimeoutMs: 3_000 }].map(longestMs),
+    [5_750, 1_500, 3_000],
+  );
 });
