@@ -31,10 +31,10 @@ export class SetupError extends DiagnosticError {
  * What a failed call to one member means, and its entry in docs/failure-guide.md when the failure has none of its own.
  *
  * - No answer, so ask again: `unavailable`, `timeout`, `noLeader`, `unproven` (the renewal proves nothing yet), `unknown`.
- * - This endpoint cannot be used, others may be: `tls`, `wrongCluster`, `notEtcd`, `proxy` (the endpoint spreads the
- *   calls of one connection over members, or answers calls itself).
+ * - This endpoint cannot be used, others may be: `tls`, `auth`, `permission`, `wrongCluster`, `notEtcd`, `proxy` (the
+ *   endpoint spreads the calls of one connection over members, or answers calls itself).
  * - The endpoints lead to more than one store, so no helper may hold the lock through them: `otherStore`.
- * - The whole cluster refuses: `auth`, `permission`, `noSpace`, `rejected`.
+ * - The whole cluster refuses: `noSpace`, `rejected`.
  * - An answer about a lease: `leaseNotFound`, `leaseExists`.
  */
 const ENTRY_OF = {
