@@ -6,8 +6,9 @@ import type { RunCommand } from '../base/command.ts';
 import { runCtdb } from './tool.ts';
 import { DEFAULT_TUNABLES, nodeTimeoutOf, type Tunables, tunablesOf } from './tunables.ts';
 
-// CTDB's default KeepaliveInterval. A probe costs about 15 ms of processor time.
-const PROBE_INTERVAL_MS = 5_000;
+// A holder that renews for much longer after the other nodes have given it up looks like the far side of a partition,
+// and they fence themselves. A probe costs about 15 ms of processor time.
+const PROBE_INTERVAL_MS = 3_000;
 
 // A pause of the whole machine can use up the timeout of a probe, so a second probe has to confirm the silence. The
 // slowest answer seen from a working ctdbd took 0.67 s.
@@ -27,8 +28,9 @@ export async function untilCtdbdHangs(run: RunCommand, clock: Clock, signal: Abo
     tunables = tunablesOf(outcome) ?? tunables;
     return outcome.kind === 'timeout';
   };
-  while (!signal.aborted) {
-    await sleepUntil(clock, clock.now() + PROBE_INTERVAL_MS, signal);
+  // The first probe, which learns the tunables, comes right after the answer to CTDB.
+  for (let pauseMs = 0; !signal.aborted; pauseMs = PROBE_INTERVAL_MS) {
+    await sleepUntil(clock, clock.now() + pauseMs, signal);
     const timeoutMs = Math.max(nodeTimeoutOf(tunables).earliestMs - CONFIRM_TIMEOUT_MS, CONFIRM_TIMEOUT_MS);
     if ((await isSilentFor(timeoutMs)) && (await isSilentFor(CONFIRM_TIMEOUT_MS)))
       return timeoutMs + CONFIRM_TIMEOUT_MS;

@@ -19,7 +19,7 @@ async function holderBeside(outcome) {
   stage.tools = () => tools;
   stage.serveAll(new KindEtcd().serve);
   stage.takeAndHold();
-  await clock.advance(6_000);
+  await clock.advance(1_000);
   return { stage, clock, ctdbd };
 }
 
@@ -34,12 +34,12 @@ for (const [interval, limit] of [
   [1, 6],
   [10, 20],
 ]) {
-  test(`with keepalive ${interval}/${limit} a holder gives up no sooner than CTDB would, and at most 5 s later`, async () => {
+  test(`with keepalive ${interval}/${limit} a holder gives up no sooner than CTDB would, and at most 3 s later`, async () => {
     const { stage, clock, ctdbd } = await holderBeside(keepalive(interval, limit));
     ctdbd.wakesAtMs = Infinity;
     await clock.advance(interval * limit * 1_000);
     assert.deepEqual(stage.stdout, ['0']);
-    await clock.advance(5_000);
+    await clock.advance(3_000);
     assert.deepEqual([stage.stdout, stage.errorIds, stage.exitStatus], [['0', 'closed'], ['lost-ctdbd'], 4]);
   });
 }
@@ -55,8 +55,8 @@ test('shorter hangs do not add up', async () => {
 
 test('a pause of the whole machine during a probe is no hang', async () => {
   const { stage, clock, ctdbd } = await holderBeside(keepalive(1, 4));
-  ctdbd.wakesAtMs = clock.now() + 4_010;
-  await clock.advance(4_000);
+  ctdbd.wakesAtMs = clock.now() + 2_010;
+  await clock.advance(2_000);
   await clock.stall(5_000);
   assert.equal(ctdbd.probes, 3, 'the probe has timed out, and is repeated');
   await clock.advance(30_000);
