@@ -1,10 +1,10 @@
-# Alerts on the metrics of "ctdb_etcd_lock status --openmetrics", for Prometheus. Each node of the cluster tells about the
-# same lock, so what is true of the lock is taken over all nodes of a job. docs/operations.md explains the metrics.
+# Alerts on the metrics of "ctdb_etcd_lock status --openmetrics", for Prometheus. All nodes report the same lock,
+# so alerts about it aggregate by job. docs/operations.md explains the metrics.
 groups:
   - name: ctdb-etcd-lock
     rules:
       - alert: CtdbLockFree
-        # A node that no member answers has no value for "held".
+        # A node that cannot reach etcd has no value for "held".
         expr: max by (job) (ctdb_etcd_lock_held or ctdb_etcd_lock_up) == 0
         for: 2m
         labels: { severity: critical }
@@ -17,15 +17,15 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The holder hardly renews the lease of CTDB's cluster lock
-          description: When the lease ends, CTDB elects a new leader. Look at the holder and at the members of etcd.
+          summary: The lease of CTDB's cluster lock is close to expiring
+          description: If it expires, CTDB elects a new leader. Check the holder's node and etcd's latency.
 
       - alert: CtdbLockUnknown
         expr: ctdb_etcd_lock_up == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot ask etcd about CTDB's cluster lock"
+          summary: "{{ $labels.instance }} cannot read CTDB's cluster lock from etcd"
           description: This node cannot become leader. Run "ctdb_etcd_lock check" there.
 
       - alert: CtdbLockMemberUnreachable
@@ -33,7 +33,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} does not reach etcd at {{ $labels.endpoint }}'
+          summary: '{{ $labels.instance }} cannot reach etcd at {{ $labels.endpoint }}'
           description: The lock works through the other members. Run "ctdb_etcd_lock check" there.
 
       - alert: CtdbLockLastMember
@@ -43,21 +43,21 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} reaches one member of etcd only'
-          description: When that one fails too, this node loses the lock or cannot take it.
+          summary: '{{ $labels.instance }} reaches only one etcd member'
+          description: If that member fails, this node cannot hold the lock.
 
       - alert: CtdbLockAlarm
         expr: max by (job) (ctdb_etcd_lock_member_alarms) > 0
         labels: { severity: critical }
         annotations:
           summary: etcd has raised an alarm
-          description: No node can take the lock, and with alarm CORRUPT its holder loses it. Run "ctdb_etcd_lock check" and do what it says.
+          description: No node can acquire the lock; with CORRUPT the holder also loses it. Run "ctdb_etcd_lock check".
 
       - alert: CtdbLockCertificateEnds
         expr: (ctdb_etcd_lock_certificate_expiry_timestamp_seconds - time()) / 86400 < 14
         labels: { severity: warning }
         annotations:
-          summary: 'The certificate of {{ $labels.subject }} ends in {{ $value | humanize }} days'
+          summary: 'The certificate of {{ $labels.subject }} expires in {{ $value | humanize }} days'
           description: '{{ $labels.kind }} {{ $labels.where }}, seen on {{ $labels.instance }}. Renew it.'
 
       - alert: CtdbLeaderDisagrees
@@ -65,19 +65,19 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: CTDB's leader is not the node that holds the cluster lock
+          summary: CTDB's leader does not hold the cluster lock
           description: Compare "ctdb_etcd_lock status" and "ctdb leader" on each node.
 
       - alert: CtdbLockMovesOften
         expr: max by (job) (changes(ctdb_etcd_lock_fencing_revision[1h])) > 3
         labels: { severity: warning }
         annotations:
-          summary: CTDB's cluster lock has changed hands more than three times within an hour
-          description: Each time CTDB held an election. The last lines of each holder in CTDB's log say why.
+          summary: CTDB's cluster lock moved more than three times in an hour
+          description: Each move is an election. CTDB's log on the former holders has the reasons.
 
       - alert: CtdbLockMetricsOld
         expr: time() - node_textfile_mtime_seconds{file=~".*ctdb_etcd_lock[.]prom"} > 600
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has not written the metrics of CTDB's cluster lock for 10 minutes"
-          description: Look at ctdb-etcd-lock-metrics.timer, or at what else runs "ctdb_etcd_lock status --openmetrics".
+          summary: '{{ $labels.instance }} has not updated the cluster lock metrics for 10 minutes'
+          description: Check ctdb-etcd-lock-metrics.timer, or whatever runs "ctdb_etcd_lock status --openmetrics".

@@ -34,19 +34,17 @@ ExclusiveArch:  x86_64 aarch64
 Requires:       ctdb
 # The watchdog is a small script; without bash the helper works without that protection.
 Requires:       bash
-# Fedora's package of the helper in Python has a file of the same path: "dnf swap ctdb-etcd-mutex ctdb-etcd-lock".
+# The Python helper, at the same path. Fedora dropped this package in August 2025; older systems may still have it.
 Conflicts:      ctdb-etcd-mutex
 Recommends:     (%{name}-selinux = %{version}-%{release} if selinux-policy-%{selinux_type})
 
 %description
-ctdb_etcd_lock is a mutex helper of CTDB: it takes the cluster lock in an etcd
-cluster, answers CTDB, and holds the lock as long as CTDB wants it. It gives up
-before its lease can end, so that two nodes never hold the lock at once, and it
-survives the loss of etcd members without an election.
+ctdb_etcd_lock is a CTDB mutex helper that keeps the cluster lock in etcd, to
+prevent split brain. It gives the lock up before its lease can expire, and
+keeps it when an etcd member fails.
 
-It takes the place of the helper in Python of the same name, which speaks
-version 2 of etcd's protocol only, and reads its configuration file as it is.
-The program is one file with its runtime inside.
+It replaces Samba's Python helper of the same name, which needs etcd's v2 API,
+and reads the same configuration file. It is one self-contained binary.
 
 %package selinux
 Summary:        SELinux policy module for %{name}

@@ -187,14 +187,14 @@ for (const shell of ['dash', 'bash']) {
 
     it('says once an interval that an option is wrong, and uses the default', async () => {
       for (const [line, text] of [
-        ['CTDB_ETCD_LOCK_INTERVAL=5m', 'CTDB_ETCD_LOCK_INTERVAL is "5m", want seconds; 300 is used'],
+        ['CTDB_ETCD_LOCK_INTERVAL=5m', 'CTDB_ETCD_LOCK_INTERVAL is "5m", want seconds; using 300'],
         [
           'CTDB_ETCD_LOCK_INTERVAL=99999999999999999999',
-          'CTDB_ETCD_LOCK_INTERVAL is "99999999999999999999", want seconds; 300 is used',
+          'CTDB_ETCD_LOCK_INTERVAL is "99999999999999999999", want seconds; using 300',
         ],
         [
           'CTDB_ETCD_LOCK_UNHEALTHY=yes',
-          'CTDB_ETCD_LOCK_UNHEALTHY is "yes", want never, critical or warning; never is used',
+          'CTDB_ETCD_LOCK_UNHEALTHY is "yes", want never, critical or warning; using never',
         ],
       ]) {
         rmSync(state, { recursive: true, force: true });
@@ -211,7 +211,7 @@ for (const shell of ['dash', 'bash']) {
     });
 
     it('says once that the program is missing, and once when it is back', async () => {
-      const missing = `CTDB LOCK CRITICAL - cannot run ${PROGRAM}, which the cluster lock in ctdb.conf names; install it`;
+      const missing = `CTDB LOCK CRITICAL - cannot run ${PROGRAM}, the cluster lock helper in ctdb.conf; install it`;
       rmSync(shared('ctdb_etcd_lock'));
       assert.equal(await check(), missing);
       assert.equal(await check(), '');
@@ -224,9 +224,8 @@ for (const shell of ['dash', 'bash']) {
       assert.equal(await says(), OK);
     });
 
-    it('says once that a check ended without a result, and goes on', async () => {
-      const nothing =
-        'CTDB LOCK UNKNOWN - the last check ended without a result; run it by hand: ctdb_etcd_lock check';
+    it('says once that a check exited without a result, and goes on', async () => {
+      const nothing = 'CTDB LOCK UNKNOWN - the last check exited without a result; run ctdb_etcd_lock check';
       for (const commands of ['exit 1', 'kill -9 $$', 'printf "CTDB LOCK OK - half a line"']) {
         rmSync(state, { recursive: true, force: true });
         rmSync(shared('calls'), { force: true });
@@ -261,7 +260,7 @@ for (const shell of ['dash', 'bash']) {
       const tookMs = performance.now() - beganAtMs;
       assert.match(
         said,
-        /^CTDB LOCK UNKNOWN - the last check \(process \d+\) does not end; see where it hangs: cat \/proc\/\d+\/stack$/,
+        /^CTDB LOCK UNKNOWN - the last check \(process \d+\) hangs; see \/proc\/\d+\/stack$/,
       );
       assert.ok(tookMs < 5_000, `the event took ${tookMs} ms`);
       assert.equal(await says(), '');
@@ -272,7 +271,7 @@ for (const shell of ['dash', 'bash']) {
       for (const { pid } of node.processes()) sendSignal(pid, 'SIGKILL');
       await waitFor('the check is gone', () => node.processes().length === 0);
       prints(OK);
-      assert.match(await says(), /^CTDB LOCK UNKNOWN - the last check ended without a result/);
+      assert.match(await says(), /^CTDB LOCK UNKNOWN - the last check exited without a result/);
       await ended();
       assert.equal(await says(), OK);
     });
@@ -344,7 +343,10 @@ for (const shell of ['dash', 'bash']) {
         .trimEnd()
         .split('\n')
         .filter((one) => one !== ''))
-        assert.match(line, /^CTDB LOCK UNKNOWN - cannot write .*\/started; make room on that file system$/);
+        assert.match(
+          line,
+          /^CTDB LOCK UNKNOWN - cannot write .*\/started; the file system is full or read-only$/,
+        );
       assert.match(stderr, /Read-only file system/);
       assert.deepEqual(calls(), []);
     });

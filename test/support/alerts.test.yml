@@ -67,57 +67,57 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: node }
             exp_annotations:
-              summary: The holder hardly renews the lease of CTDB's cluster lock
-              description: When the lease ends, CTDB elects a new leader. Look at the holder and at the members of etcd.
+              summary: The lease of CTDB's cluster lock is close to expiring
+              description: If it expires, CTDB elects a new leader. Check the holder's node and etcd's latency.
       - eval_time: 20m
         alertname: CtdbLockUnknown
         exp_alerts:
           - exp_labels: { severity: warning, job: node, instance: fs1 }
             exp_annotations:
-              summary: "fs1 cannot ask etcd about CTDB's cluster lock"
+              summary: "fs1 cannot read CTDB's cluster lock from etcd"
               description: This node cannot become leader. Run "ctdb_etcd_lock check" there.
       - eval_time: 20m
         alertname: CtdbLockMemberUnreachable
         exp_alerts:
           - exp_labels: { severity: warning, instance: fs1, endpoint: 'e2:2379' }
             exp_annotations:
-              summary: 'fs1 does not reach etcd at e2:2379'
+              summary: 'fs1 cannot reach etcd at e2:2379'
               description: The lock works through the other members. Run "ctdb_etcd_lock check" there.
       - eval_time: 20m
         alertname: CtdbLockLastMember
         exp_alerts:
           - exp_labels: { severity: critical, instance: fs1 }
             exp_annotations:
-              summary: 'fs1 reaches one member of etcd only'
-              description: When that one fails too, this node loses the lock or cannot take it.
+              summary: 'fs1 reaches only one etcd member'
+              description: If that member fails, this node cannot hold the lock.
       - eval_time: 20m
         alertname: CtdbLockAlarm
         exp_alerts:
           - exp_labels: { severity: critical, job: node }
             exp_annotations:
               summary: etcd has raised an alarm
-              description: No node can take the lock, and with alarm CORRUPT its holder loses it. Run "ctdb_etcd_lock check" and do what it says.
+              description: No node can acquire the lock; with CORRUPT the holder also loses it. Run "ctdb_etcd_lock check".
       - eval_time: 20m
         alertname: CtdbLockCertificateEnds
         exp_alerts:
           - exp_labels: { severity: warning, kind: cert, where: /c.pem, subject: client, instance: fs1 }
             exp_annotations:
-              summary: 'The certificate of client ends in 10 days'
+              summary: 'The certificate of client expires in 10 days'
               description: 'cert /c.pem, seen on fs1. Renew it.'
       - eval_time: 20m
         alertname: CtdbLeaderDisagrees
         exp_alerts:
           - exp_labels: { severity: warning, job: node }
             exp_annotations:
-              summary: CTDB's leader is not the node that holds the cluster lock
+              summary: CTDB's leader does not hold the cluster lock
               description: Compare "ctdb_etcd_lock status" and "ctdb leader" on each node.
       - eval_time: 20m
         alertname: CtdbLockMovesOften
         exp_alerts:
           - exp_labels: { severity: warning, job: node }
             exp_annotations:
-              summary: CTDB's cluster lock has changed hands more than three times within an hour
-              description: Each time CTDB held an election. The last lines of each holder in CTDB's log say why.
+              summary: CTDB's cluster lock moved more than three times in an hour
+              description: Each move is an election. CTDB's log on the former holders has the reasons.
       - eval_time: 20m
         alertname: CtdbLockMetricsOld
         exp_alerts:
@@ -128,5 +128,5 @@ tests:
                 file: /var/lib/prometheus/node-exporter/ctdb_etcd_lock.prom,
               }
             exp_annotations:
-              summary: "fs1 has not written the metrics of CTDB's cluster lock for 10 minutes"
-              description: Look at ctdb-etcd-lock-metrics.timer, or at what else runs "ctdb_etcd_lock status --openmetrics".
+              summary: 'fs1 has not updated the cluster lock metrics for 10 minutes'
+              description: Check ctdb-etcd-lock-metrics.timer, or whatever runs "ctdb_etcd_lock status --openmetrics".
