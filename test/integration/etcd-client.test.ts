@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { leaseHex } from '../../src/cluster/member.ts';
 import { ETCD_RELEASES, EtcdCluster, etcdPackageVersion } from '../support/etcd-cluster.ts';
+import { callContract, eventContract } from '../support/member-contract.ts';
 import { errorOf, newLeaseId, reach, recordWatch, withinMs } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -21,69 +22,23 @@ function newDirectory() {
 }
 
 for (const release of ETCD_RELEASES) {
+  // On a cluster of its own: the leases that it leaves behind expire, which moves the revision.
+  void describe(`the contract of the port on etcd ${etcdPackageVersion(release)}`, () => {
+    const cluster = EtcdCluster.forSuite({ release });
+    callContract(() => reach(cluster.hosts));
+    eventContract(() => reach(cluster.hosts));
+  });
+
   void describe(`the transport on etcd ${etcdPackageVersion(release)}`, () => {
     const cluster = EtcdCluster.forSuite({ release });
 
-    test('a lease is granted with the chosen ID, asked about, renewed and revoked', async () => {
+    test('etcdctl sees a lease under the chosen ID until it is revoked', async () => {
       using member = await reach(cluster.hosts);
       const leaseId = newLeaseId();
-      const granted = await member.grant(leaseId, 8_500, withinMs());
-      assert.equal(granted.ttlMs, 9_000, 'whole seconds, never fewer than asked for');
+      await member.grant(leaseId, 8_500, withinMs());
       assert.deepEqual(await cluster.leases(), [leaseHex(leaseId)]);
-      const told = await member.timeToLive(leaseId, withinMs());
-      assert.equal(told.grantedTtlMs, 9_000);
-      assert.ok(told.remainingMs >= 7_000 && told.remainingMs <= 9_000, String(told.remainingMs));
-      const renewed = await member.keepAlive(leaseId, withinMs());
-      assert.equal(renewed.ttlMs, 9_000);
-      assert.equal(renewed.header.clusterId, granted.header.clusterId);
-      assert.match(renewed.header.memberId, /^\d+$/);
-      assert.ok(renewed.header.raftTerm > 0n);
       await member.revoke(leaseId, withinMs());
       assert.deepEqual(await cluster.leases(), []);
-    });
-
-    test('a lease that the server does not know: an answer to renewals and questions, an error to revokes', async () => {
-      using member = await reach(cluster.hosts);
-      const leaseId = newLeaseId();
-      assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 0);
-      const told = await member.timeToLive(leaseId, withinMs());
-      assert.ok(told.remainingMs < 0);
-      assert.equal(told.grantedTtlMs, 0);
-      const error = await errorOf(member.revoke(leaseId, withinMs()));
-      assert.deepEqual([error.kind, error.endpoint], ['leaseNotFound', cluster.hosts]);
-    });
-
-    test('a second grant of the same ID rejects with leaseExists', async () => {
-      using member = await reach(cluster.hosts);
-      const leaseId = newLeaseId();
-      await member.grant(leaseId, 9_000, withinMs());
-      assert.equal((await errorOf(member.grant(leaseId, 9_000, withinMs()))).kind, 'leaseExists');
-      await member.revoke(leaseId, withinMs());
-    });
-
-    test('the lock goes to one contender, and the other is told whose it is', async () => {
-      using member = await reach(cluster.hosts);
-      const directory = newDirectory();
-      const [first, second] = [newLeaseId(), newLeaseId()];
-      for (const leaseId of [first, second]) await member.grant(leaseId, 9_000, withinMs());
-      const keyOf = (leaseId) => `${directory}${leaseHex(leaseId)}`;
-      const won = await member.putIfEmpty(directory, keyOf(first), 'one "ä"', first, withinMs());
-      assert.deepEqual([won.succeeded, won.oldest], [true, null]);
-      const lost = await member.putIfEmpty(directory, keyOf(second), 'two', second, withinMs());
-      assert.equal(lost.succeeded, false);
-      assert.deepEqual(lost.oldest, {
-        key: keyOf(first),
-        value: 'one "ä"',
-        leaseId: first,
-        createRevision: won.header.revision,
-        modRevision: won.header.revision,
-      });
-      assert.deepEqual((await member.readKey(keyOf(first), withinMs())).oldest, lost.oldest);
-      assert.deepEqual((await member.readOldest(directory, withinMs())).oldest, lost.oldest);
-      assert.equal((await member.readKey(keyOf(second), withinMs())).oldest, null);
-      await member.revoke(first, withinMs());
-      assert.equal((await member.readOldest(directory, withinMs())).oldest, null);
-      await member.revoke(second, withinMs());
     });
 
     test('neighbors of the directory are not in it, and the oldest is the one created first', async () => {
@@ -136,15 +91,6 @@ for (const release of ETCD_RELEASES) {
       assert.notEqual((await elsewhere.confirmKey(key, 1n, withinMs())).connection, connection);
     });
 
-    test('a lock under a lease that is gone rejects with leaseNotFound and puts nothing', async () => {
-      using member = await reach(cluster.hosts);
-      const directory = newDirectory();
-      const leaseId = newLeaseId();
-      const error = await errorOf(member.putIfEmpty(directory, `${directory}x`, 'x', leaseId, withinMs()));
-      assert.equal(error.kind, 'leaseNotFound');
-      assert.equal((await member.readOldest(directory, withinMs())).oldest, null);
-    });
-
     test('a watch tells of writes and of the deletion, also of those before it was opened', async () => {
       using member = await reach(cluster.hosts);
       const key = `${newDirectory()}k`;
@@ -161,18 +107,6 @@ for (const release of ETCD_RELEASES) {
       await cluster.etcdctl(['put', key, '3']);
       await member.readKey(key, withinMs());
       assert.deepEqual(events, ['put', 'delete'], 'nothing after the stop, not even an end');
-    });
-
-    test('the end of a lease is told as a deletion', async () => {
-      using member = await reach(cluster.hosts);
-      const directory = newDirectory();
-      const leaseId = newLeaseId();
-      await member.grant(leaseId, 9_000, withinMs());
-      const { header } = await member.putIfEmpty(directory, `${directory}k`, 'x', leaseId, withinMs());
-      const { events } = recordWatch(member, `${directory}k`, header.revision + 1n);
-      await cluster.etcdctl(['lease', 'revoke', leaseHex(leaseId)]);
-      await waitFor('the deletion is told', () => events.length > 0);
-      assert.deepEqual(events, ['delete']);
     });
 
     test('a watch from a compacted revision ends and says so', async () => {

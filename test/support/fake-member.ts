@@ -8,6 +8,7 @@ export function headerOf(overrides = {}) {
 export class FakeCall {
   /** Why it was given up; undefined as long as it was not. */
   abortedBecause;
+  #isOpen = true;
   #resolve;
   #reject;
 
@@ -17,13 +18,16 @@ export class FakeCall {
     this.leaseId = about.leaseId;
     this.key = about.key ?? '';
     this.value = about.value ?? '';
+    this.createRevision = about.createRevision;
     const { promise, resolve, reject } = Promise.withResolvers();
     this.promise = promise;
     this.#resolve = resolve;
     this.#reject = reject;
     signal.addEventListener('abort', () => {
       this.abortedBecause = signal.reason;
-      if (member.obeysAborts) this.refuse('timeout', 'no answer in time');
+      if (!member.obeysAborts || !this.#isOpen) return;
+      if (signal.reason === 'timeout' || signal.reason === 'outrun') member.connection += 1;
+      this.refuse('timeout', 'no answer in time');
     });
   }
 
@@ -31,15 +35,17 @@ export class FakeCall {
     if (name !== this.name) throw new Error(`The call is ${this.name}, not ${name}`);
     const isTold = name === 'grant' || name === 'keepAlive' || name === 'lock' || name === 'confirmKey';
     const connection = isTold ? { connection: this.member.connection } : {};
+    this.#isOpen = false;
     this.#resolve({ header: headerOf(), ...connection, ...answer });
   }
 
   refuse(kind, message = kind) {
-    this.#reject(new EtcdError(kind, this.member.endpoint, message));
+    this.explode(new EtcdError(kind, this.member.endpoint, message));
   }
 
-  /** Something else than an etcd error: a mistake below the port. */
+  /** Rejects with any error. One that is no `EtcdError` stands for a bug below the port. */
   explode(error) {
+    this.#isOpen = false;
     this.#reject(error);
   }
 }
@@ -104,8 +110,8 @@ export class FakeMember {
     return this.#take('lock', call, { leaseId, key, value });
   }
 
-  deleteKey(key, _createRevision, call) {
-    return this.#take('deleteKey', call, { key });
+  deleteKey(key, createRevision, call) {
+    return this.#take('deleteKey', call, { key, createRevision });
   }
 
   watch(key, fromRevision, handlers) {
@@ -127,6 +133,7 @@ export class FakeMember {
   }
 
   #take(name, options, about) {
+    if (options.signal.aborted) return Promise.reject(new EtcdError('timeout', this.endpoint, 'not sent'));
     const call = new FakeCall(this, name, options, about);
     this.calls.push(call);
     this.onCall(call);
@@ -134,9 +141,10 @@ export class FakeMember {
   }
 }
 
-/** An etcd that does what it is asked at once: one lease, one directory, nothing that could go wrong. */
+/** An etcd that answers at once. It has room for one key, grants every lease for `ttlMs`, and lets none expire. */
 export class KindEtcd {
   key = null;
+  leases = new Set();
   revision = 10n;
   raftTerm = 2n;
   ttlMs = 9_000;
@@ -145,29 +153,37 @@ export class KindEtcd {
   /** Three members without addresses. */
   members = ['1', '2', '3'].map((id) => ({ id, clientUrls: [`http://member${id}:2379`] }));
 
+  /** The youngest lease; undefined when there is none. */
+  get leaseId() {
+    return [...this.leases].at(-1);
+  }
+
   /** Answers one call; to be used as a member's `onCall`. */
   serve = (call) => {
     const header = headerOf({ revision: this.revision, raftTerm: this.raftTerm });
+    const isKnown = this.leases.has(call.leaseId);
     switch (call.name) {
       case 'grant':
-        if (call.leaseId !== undefined && this.leaseId === call.leaseId) call.refuse('leaseExists');
-        this.leaseId = call.leaseId;
+        if (isKnown) call.refuse('leaseExists');
+        this.leases.add(call.leaseId);
         call.answer('grant', { header, ttlMs: this.ttlMs });
         break;
       case 'revoke':
-        if (this.leaseId !== call.leaseId) call.refuse('leaseNotFound');
-        this.leaseId = undefined;
-        if (this.key?.leaseId === call.leaseId) this.key = null;
-        call.answer('revoke', { header });
+        if (this.leases.delete(call.leaseId)) this.#deleteIf(this.key?.leaseId === call.leaseId, call);
+        else call.refuse('leaseNotFound');
         break;
       case 'keepAlive':
         call.answer('keepAlive', {
           header,
-          ttlMs: this.renewsRevoked || this.leaseId === call.leaseId ? this.ttlMs : 0,
+          ttlMs: this.renewsRevoked || isKnown ? this.ttlMs : 0,
         });
         break;
       case 'timeToLive':
-        call.answer('timeToLive', { header, remainingMs: this.ttlMs - 1_000, grantedTtlMs: this.ttlMs });
+        call.answer('timeToLive', {
+          header,
+          remainingMs: isKnown ? this.ttlMs - 1_000 : -1_000,
+          grantedTtlMs: isKnown ? this.ttlMs : 0,
+        });
         break;
       case 'confirmKey':
         call.answer('confirmKey', { header, found: this.key?.key === call.key ? this.key : null });
@@ -176,7 +192,7 @@ export class KindEtcd {
         call.answer('readKey', { header, oldest: this.key?.key === call.key ? this.key : null });
         break;
       case 'readOldest':
-        call.answer('readOldest', { header, oldest: this.key });
+        call.answer('readOldest', { header, oldest: this.key?.key.startsWith(call.key) ? this.key : null });
         break;
       case 'lock':
         this.#lock(call);
@@ -185,11 +201,18 @@ export class KindEtcd {
         call.answer('listMembers', { header, members: this.members });
         break;
       case 'deleteKey':
-        if (this.key?.key === call.key) this.key = null;
-        call.answer('deleteKey', { header });
+        this.#deleteIf(this.key?.key === call.key && this.key.createRevision === call.createRevision, call);
         break;
     }
   };
+
+  #deleteIf(isMeant, call) {
+    if (isMeant) {
+      this.key = null;
+      this.revision += 1n;
+    }
+    call.answer(call.name, { header: headerOf({ revision: this.revision, raftTerm: this.raftTerm }) });
+  }
 
   #lock(call) {
     if (this.key !== null) {
@@ -197,7 +220,7 @@ export class KindEtcd {
       call.answer('lock', { header, succeeded: false, oldest: this.key });
       return;
     }
-    if (call.leaseId === undefined || call.leaseId !== this.leaseId) {
+    if (!this.leases.has(call.leaseId)) {
       call.refuse('leaseNotFound');
       return;
     }

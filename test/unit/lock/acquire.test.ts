@@ -36,7 +36,7 @@ function begin(prepare, signal) {
 }
 
 function hold(etcd, value) {
-  etcd.leaseId = OTHER;
+  etcd.leases.add(OTHER);
   etcd.key = { key: `${DIRECTORY}ff`, value, leaseId: OTHER, createRevision: 9n, modRevision: 9n };
 }
 
@@ -91,9 +91,7 @@ void describe('acquiring', () => {
     const scene = begin((stage, etcd) => {
       stage.fake.onCall = (call) => {
         if (call.name === 'lock') {
-          const { leaseId } = etcd;
           hold(etcd, holderValue({ ...stage.self, bootId: 'another' }, stage.timing));
-          etcd.leaseId = leaseId;
         }
         etcd.serve(call);
       };
@@ -110,9 +108,7 @@ void describe('acquiring', () => {
       stage.serveAll((call) => {
         if (call.name === 'lock' && late === undefined) {
           late = call;
-          const { leaseId } = etcd;
           hold(etcd, holderValue(stage.self, stage.timing));
-          etcd.leaseId = leaseId;
         } else if (call.name === 'revoke') {
           call.refuse('leaseNotFound');
           stage.isDead = false;

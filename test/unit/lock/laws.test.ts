@@ -262,7 +262,7 @@ void describe('law 6: no and silence differ', () => {
   void it('a revoked lease ends the helper at the next renewal, although etcd 3.7 still renews it', async () => {
     const { stage, etcd } = await stageThatHolds();
     etcd.renewsRevoked = true;
-    etcd.leaseId = undefined;
+    etcd.leases.clear();
     etcd.key = null;
     const heldUntilMs = deadlineOf(stage);
     const keepalives = stage.fake.callsOf('keepAlive').length;
@@ -274,7 +274,7 @@ void describe('law 6: no and silence differ', () => {
 
   void it('a lease that etcd does not know ends the helper at the next renewal', async () => {
     const { stage, etcd } = await stageThatHolds();
-    etcd.leaseId = undefined;
+    etcd.leases.clear();
     etcd.key = null;
     await stage.clock.advance(2_010);
     assert.equal(stage.exitStatus, EXIT.lost);
@@ -330,7 +330,7 @@ void describe('law 7: an unknown outcome is treated as done', () => {
     let grants = 0;
     stage.fake.onCall = (call) => {
       if (call.name === 'grant') grants += 1;
-      if (call.name === 'grant' && grants === 1) etcd.leaseId = LEASE;
+      if (call.name === 'grant' && grants === 1) etcd.leases.add(LEASE);
       else etcd.serve(call);
     };
     stage.takeAndHold();
