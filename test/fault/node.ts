@@ -42,6 +42,10 @@ export class CtdbNode {
     ]);
   }
 
+  /**
+   * @param options.prepare shell commands that run as root in the node's mount namespace before anything else
+   * @param options.onClaimEnd called when a claim ends on a living node: CTDB then elects on all nodes at once
+   */
   static async make(options) {
     const base = await temporaryDirectory(`fault-${options.host}`);
     const lines = Object.entries(options.settings).map(([key, value]) => `${key} = ${value}\n`);

@@ -62,6 +62,14 @@ export class World {
     }
   }
 
+  /**
+   * @param options.program the packed helper
+   * @param options.lockTtl in seconds, like `refresh`
+   * @param options.settings more keys for the helper's configuration file
+   * @param options.ownOrder true: each node lists the members beginning with another one
+   * @param options.etcdArgs `args` of `EtcdCluster.start`, which also explains `release`, `memberArgs` and `separate`
+   * @param options.prepare see `CtdbNode.make`
+   */
   static async make(options) {
     const history = new History();
     const network = await Network.make([...MEMBERS, ...NODES]);

@@ -52,7 +52,14 @@ export class Authority {
     return new Authority(this.#directory, files, files.certFile.replace(/\.pem$/, ''));
   }
 
-  /** Issues a certificate for servers and clients alike; by default for this machine, from yesterday for a month. */
+  /**
+   * Issues a certificate for servers and clients alike; by default for this machine, from yesterday for a month.
+   * @param wishes.commonName '' for a certificate without CN
+   * @param wishes.names as in subjectAltName: `DNS:localhost`, `IP:127.0.0.1`
+   * @param wishes.validFromDays days from now, like `validToDays`; both are negative for an expired certificate
+   * @param wishes.extensions lines of an OpenSSL extension file, beside subjectAltName
+   * @param wishes.keyType such as `ec:secp384r1`, `rsa:4096` or `ed25519`
+   */
   async issue(wishes = {}) {
     this.#issued += 1;
     const base = `${this.#base}-${this.#issued}`;

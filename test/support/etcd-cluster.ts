@@ -113,7 +113,20 @@ export class EtcdCluster {
   #initialCluster;
   #tls;
 
-  /** Starts all members and resolves when every one of them is healthy. */
+  /**
+   * Starts all members and resolves when every one of them is healthy.
+   * @param options.release one of `ETCD_RELEASES`; by default `DEFAULT_RELEASE`
+   * @param options.members how many; by default 1
+   * @param options.tls `{ caFile, certFile, keyFile, clientCertAuth }` for the client ports; peers never use TLS. The
+   *   certificate has to name every member's address
+   * @param options.args more arguments for every member; `memberArgs(index)` gives those for one
+   * @param options.address `(index)` gives a member's address; by default 127.0.0.1
+   * @param options.wrap `(index)` gives a command that has to exec the member, such as `['ip', 'netns', 'exec', NAME]`
+   * @param options.separate makes every member a cluster of its own. `named`: with different IDs. `unnamed`: with etcd's
+   *   defaults, so all have the same cluster ID and member ID, and each needs its own network namespace
+   * @param options.onDisk for measurements that include fsync. Otherwise the data is in memory, because the disk of a
+   *   busy machine can stall for longer than a lease
+   */
   static async start(options = {}) {
     const cluster = new EtcdCluster();
     await cluster.#begin(options);
@@ -231,7 +244,12 @@ export class EtcdCluster {
     }
   }
 
-  /** The arguments by which `etcdctl` finds this cluster. */
+  /**
+   * The arguments by which `etcdctl` finds this cluster.
+   * @param options.endpoints comma separated; by default all members
+   * @param options.user `name:password`
+   * @param options.certFile a client certificate, with `keyFile`
+   */
   etcdctlArguments(options = {}) {
     const scheme = this.#tls === undefined ? '' : 'https://';
     const endpoints = (options.endpoints ?? this.hosts)
@@ -263,7 +281,7 @@ export class EtcdCluster {
     return stdout;
   }
 
-  /** All keys that start with `prefix`, oldest first. */
+  /** All keys that start with `prefix`, oldest first. `leaseHex` is '0' for a key without a lease. */
   async keys(prefix, options = {}) {
     const answer = parseJson(await this.etcdctl(['get', '--prefix', '--write-out=json', prefix], options));
 

@@ -141,6 +141,7 @@ const answer = (kind, messageOf) =>
 const TLS = { secure: true };
 const BEHIND_TLS = { secure: true, afterHandshake: true };
 
+/** What a server can do wrong. `secure`: the helper speaks TLS to it. `afterHandshake`: the handshake succeeds first. */
 export const HOSTILITIES = [
   onSocket('random bytes', (socket, random) => socket.write(random.bytes(1 + random.below(5_000)))),
   onSocket('random bytes, then the end', (socket, random) => socket.end(random.bytes(1 + random.below(50)))),

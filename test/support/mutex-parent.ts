@@ -53,6 +53,7 @@ export class Helper {
   signalledAtMs;
   /** Everything it wrote on stderr so far. */
   stderr = '';
+  /** `{ status, signal, atMs }`; undefined while it runs. Every instant here is on the scale of `monotonicMs`. */
   exit;
   #changed = new EventEmitter();
   #signal;
@@ -180,7 +181,13 @@ export class MutexParent {
     return pid;
   }
 
-  /** Forks and executes one helper; resolves as soon as it was forked. */
+  /**
+   * Forks and executes one helper; resolves as soon as it was forked.
+   * @param options.args the words after the program's name
+   * @param options.program instead of the packed binary
+   * @param options.between true: the helper's parent is a process of its own, which `Helper.killParent` kills
+   * @see mutex-parent.py for the other options
+   */
   async run(options) {
     const { args = [], env, program = helperProgram(), ...how } = options;
     this.#count += 1;

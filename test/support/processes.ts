@@ -37,7 +37,11 @@ export function removeTemporaryDirectory(directory) {
   directories.delete(directory);
 }
 
-/** Runs a program to its end and resolves to what it said. Rejects only when it cannot be started. */
+/**
+ * Runs a program to its end and resolves to what it said. Rejects only when it cannot be started.
+ * @param options those of `spawn`, and `limitMs`, after which it gets SIGKILL
+ * @returns `{ status, signal, stdout, stderr }`; the status is null after a signal
+ */
 export function run(command, args, options = {}) {
   const { limitMs = 20_000, ...spawnOptions } = options;
   return new Promise((resolve, reject) => {

@@ -30,6 +30,10 @@ export class SessionServer {
   /** The connections that are open, the oldest first. */
   sessions = new Map();
   #sockets = new Set();
+  /**
+   * Each keepalive stream. `asked`: the lease of each request so far. `token`: what the client sent when it opened the
+   * stream. `answer(lease)` sends one answer, asked for or not. `end(status)` ends it; etcd 3.6 does so with 1 (CANCELLED).
+   */
   keepalives = [];
   /** Comes to answer each keepalive; answers at once unless said otherwise. */
   onKeepAlive = (stream, leaseId) => stream.answer(leaseId);
