@@ -61,6 +61,14 @@ export class HelperBase {
     return helper;
   }
 
+  /** Runs a helper that has to answer `1`; resolves when it has ended. */
+  async contend(options = {}) {
+    const helper = await this.#answered(options);
+    if (helper.bytes !== '1') throw new Error(`Helper answered "${helper.bytes}": ${helper.stderr}`);
+    await helper.exited();
+    return helper;
+  }
+
   /** Runs a helper that has to answer `3` and say why in a line with one of these identifiers; resolves when it has ended. */
   async refuse(...ids) {
     const helper = await this.#answered();

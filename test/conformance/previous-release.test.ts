@@ -1,0 +1,189 @@
+// A cluster is upgraded node by node, so the previous release and this one share a lock, and what administrators have
+// written for the one works with the other. What must not go is taken from the previous release itself.
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { before, describe, test } from 'node:test';
+import { Authority } from '../support/certificates.ts';
+import { configOf } from '../support/config-text.ts';
+import { EtcdCluster } from '../support/etcd-cluster.ts';
+import { GUIDE_IDS } from '../support/failure-guide.ts';
+import { codeOf, namedIn } from '../support/identifiers.ts';
+import { LockBench } from '../support/lock-bench.ts';
+import { helperProgram } from '../support/mutex-parent.ts';
+import {
+  buildPrevious,
+  lacksPrevious,
+  PREVIOUS_COMMIT,
+  PREVIOUS_PROGRAM,
+  PREVIOUS_TREE,
+} from '../support/previous-release.ts';
+import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
+
+const PROGRAMS = { old: PREVIOUS_PROGRAM, new: helperProgram() };
+
+const importPrevious = (path) => import(join(PREVIOUS_TREE, path));
+
+function assertNoneGone(old, present) {
+  assert.notEqual(old.length, 0);
+  assert.deepEqual([...new Set(old).difference(new Set(present))], []);
+}
+
+/** Every field of a JSON value with its type, such as `.holder.pid: number`. */
+function fieldsOf(value, path = '') {
+  if (value === null) return [path];
+  if (typeof value !== 'object') return [path, `${path}: ${typeof value}`];
+  const below = Object.entries(value).flatMap(([name, each]) =>
+    fieldsOf(each, Array.isArray(value) ? `${path}[]` : `${path}.${name}`),
+  );
+  return [path, ...below];
+}
+
+/** Every metric that has a sample, alone and with each of its labels. */
+function seriesOf(text) {
+  return [...text.matchAll(/^(\w+)(.*)$/gm)].flatMap(([, name, rest]) => [
+    name,
+    ...[...rest.matchAll(/[{,](\w+)="/g)].map(([, label]) => `${name} ${label}`),
+  ]);
+}
+
+void describe('the previous release and this one', { skip: lacksPrevious() }, () => {
+  before(buildPrevious);
+  let caFile;
+  // With TLS, for the metric of certificates.
+  const cluster = EtcdCluster.forSuite(async () => {
+    const ca = await Authority.make(await temporaryDirectory('ca'), 'ca');
+    caFile = ca.certFile;
+    return { tls: { caFile, ...(await ca.issue()) } };
+  });
+  // No lease expires during a test, so a lock that becomes free was released or reclaimed.
+  const newBench = () =>
+    LockBench.make(cluster, { protocol: 'https', ca_cert: caFile, lock_ttl: 120, refresh: 2 });
+
+  /** Runs a command of both releases, which have to exit alike; resolves to the old and the new output. */
+  async function outputsOf(args, env) {
+    const old = await run(PROGRAMS.old, args, { env });
+    const present = await run(PROGRAMS.new, args, { env });
+    assert.equal(present.status, old.status, `${args.join(' ')}: ${present.stdout}${present.stderr}`);
+    return [old.stdout, present.stdout];
+  }
+
+  test('are two programs', async () => {
+    assert.ok((await runChecked(PROGRAMS.old, ['--version'])).includes(PREVIOUS_COMMIT));
+  });
+
+  for (const [first, second] of [
+    ['old', 'new'],
+    ['new', 'old'],
+  ]) {
+    const [one, other] = [{ program: PROGRAMS[first] }, { program: PROGRAMS[second] }];
+
+    test(`the ${first} holder excludes the ${second} helper until it lets go`, async () => {
+      await using bench = await newBench();
+      const args = ['--name', bench.name, '--cluster-id', `0x${await cluster.clusterId()}`];
+      const holder = await bench.hold({ ...one, args });
+      await bench.contend({ ...other, args });
+      assert.equal((await holder.release()).status, 0);
+      await (await bench.hold({ ...other, args })).release();
+      assert.deepEqual(await bench.leftovers(), []);
+    });
+
+    test(`the ${second} helper reclaims the lock of a killed ${first} one`, async () => {
+      await using bench = await newBench();
+      const holder = await bench.hold(one);
+      holder.signal('SIGKILL');
+      await holder.exited();
+      assert.equal((await bench.key()).value.pid, holder.pid);
+      await (await bench.hold(other)).release();
+      assert.deepEqual(await bench.leftovers(), []);
+    });
+
+    test(`the ${second} commands show and release the lock of the ${first} holder`, async () => {
+      await using bench = await newBench();
+      const holder = await bench.hold(one);
+      const command = (...args) => runChecked(other.program, args, { env: bench.environment });
+      assert.equal(JSON.parse(await command('status', '--json')).holder.pid, holder.pid);
+      await command('release', '--force');
+      assert.equal((await holder.exited()).status, 4);
+      assert.match(holder.stderr, /\[lost-key\]$/m);
+      assert.deepEqual(await bench.leftovers(), []);
+    });
+  }
+
+  test('no field of the record in etcd has gone', async () => {
+    await using bench = await newBench();
+    const records = [];
+    for (const program of Object.values(PROGRAMS)) {
+      const holder = await bench.hold({ program });
+      records.push(fieldsOf((await bench.key()).value));
+      await holder.release();
+    }
+    assertNoneGone(...records);
+  });
+
+  test('no JSON field, metric or label has gone, and the exit statuses are the same', async () => {
+    await using bench = await newBench();
+    const bin = await bench.script('ctdb', 'case "$*" in *leader | *pnn) echo 5 ;; *) exit 1 ;; esac');
+    const env = { ...bench.environment, PATH: `${bin}:/usr/bin:/bin` };
+    const compareJson = async (command) =>
+      assertNoneGone(
+        ...(await outputsOf([command, '--json'], env)).map((text) => fieldsOf(JSON.parse(text))),
+      );
+    await compareJson('status');
+    await bench.hold();
+    await compareJson('check');
+    const plugin = await outputsOf(['check', '--plugin'], env);
+    assertNoneGone(...plugin.map((line) => line.split('|')[1].match(/\S+(?==)/g)));
+
+    await cluster.etcdctl(['put', `${bench.directory}waiting`, 'x']);
+    await compareJson('status');
+    const [old, present] = (await outputsOf(['status', '--openmetrics'], env)).map(seriesOf);
+    assertNoneGone(old, present);
+    assertNoneGone(codeOf('docs/*.md', PREVIOUS_TREE).match(/(?<=^\| `)ctdb_etcd_lock_\w+/gm), present);
+  });
+
+  test('no command or option has gone', async () => {
+    const optionsOf = (help) => help.match(/(?<=^ {2,6}(?:-\w, )?)--?[a-zA-Z][\w-]*/gm);
+    const helps = await outputsOf(['--help']);
+    assertNoneGone(...helps.map(optionsOf));
+    for (const command of helps[0].match(/(?<=^ {2})[a-z]+(?= {2})/gm))
+      assertNoneGone(...(await outputsOf([command, '--help'])).map(optionsOf));
+  });
+
+  test('no key of the configuration has gone, or has another default', async () => {
+    const [old, present] = await Promise.all([
+      importPrevious('src/config/keys.ts'),
+      import('../../src/config/keys.ts'),
+    ]);
+    const defaultsOf = ({ KEYS, CHANNEL_OPTIONS }) =>
+      Object.entries({ ...KEYS, ...CHANNEL_OPTIONS }).flatMap(([name, { standard }]) =>
+        standard === undefined ? name : [name, `${name} = ${standard}`],
+      );
+    assertNoneGone(defaultsOf(old), defaultsOf(present));
+
+    const { DESCRIBED_KEYS } = await importPrevious('packaging/release/key-texts.ts');
+    const linesOf = (name, lines = {}) => {
+      lines[name] = `${name} = ${DESCRIBED_KEYS.find((key) => key.name === name).example}`;
+      const { needs = [name] } = old.KEYS[name];
+      return needs.some((needed) => needed in lines) ? Object.values(lines) : linesOf(needs[0], lines);
+    };
+    for (const { name, oldName = name } of DESCRIBED_KEYS) {
+      const text = [...new Set([...linesOf(name), 'protocol = https'])].join('\n');
+      for (const spelling of [name, oldName]) {
+        const { warnings } = configOf(text.replace(name, spelling));
+        assert.deepEqual(
+          warnings.filter(({ id }) => id === 'conf-key'),
+          [],
+          spelling,
+        );
+      }
+    }
+  });
+
+  test('no identifier of a message has gone from the guide or from the source', async () => {
+    const guide = await importPrevious('test/support/failure-guide.ts');
+    // No command line led to this one: it only closed a case for the type checker.
+    const old = guide.GUIDE_IDS.filter((id) => id !== 'cli-other');
+    assertNoneGone(old, GUIDE_IDS);
+    assertNoneGone(namedIn(codeOf('src/**/*.ts', PREVIOUS_TREE), old), namedIn(codeOf('src/**/*.ts'), old));
+  });
+});

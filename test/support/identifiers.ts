@@ -1,0 +1,18 @@
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const CHECKOUT = fileURLToPath(new URL('../../', import.meta.url));
+
+/** The text of all files that match the patterns, without comments that fill a line. */
+export function codeOf(patterns, tree = CHECKOUT) {
+  return globSync(patterns, { cwd: tree })
+    .map((name) => readFileSync(join(tree, name), 'utf8').replace(/^\s*(\/\/|\/?\*).*$/gm, ''))
+    .join('\n');
+}
+
+/** Those of `ids` that the code has as a string, or in brackets as at the end of a log line. */
+export function namedIn(code, ids) {
+  const named = new Set(code.match(/(?<=['"[])[a-z][a-z0-9-]*(?=['"]|\\*\])/g));
+  return ids.filter((id) => named.has(id));
+}
