@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { createServer } from 'node:http2';
 import { loadSync } from '@grpc/proto-loader';
 import { wrapped } from './grpc-stand-in.ts';
+import { freePort } from './ports.ts';
 
 const definition = loadSync(createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto'), {
   keepCase: true,
@@ -45,9 +46,9 @@ export class SessionServer {
     this.#server = this.#make();
   }
 
-  static async start(host = '127.0.0.1', port = 0) {
+  static async start(host = '127.0.0.1') {
     const server = new SessionServer();
-    await server.#listen(host, port);
+    await server.#listen(host, await freePort(host));
     return server;
   }
 

@@ -1,4 +1,5 @@
 import { connect, createServer } from 'node:net';
+import { freePort } from './ports.ts';
 
 /**
  * A TCP relay in front of one server, whose faults can be turned on and off while it runs:
@@ -32,6 +33,8 @@ export class TcpProxy {
   /** Starts a relay to `endpoint` (`host:port`) on a free port of 127.0.0.1. */
   static async start(endpoint) {
     const proxy = new TcpProxy(targetFrom(endpoint));
+    // Not one of the kernel's choice, which any connection or other test could take between `refuse` and `accept`.
+    proxy.#port = await freePort();
     await proxy.accept();
     return proxy;
   }
@@ -97,7 +100,6 @@ export class TcpProxy {
       this.#server.once('error', reject);
       this.#server.listen(this.#port, '127.0.0.1', resolve);
     });
-    this.#port = this.#server.address().port;
   }
 
   async [Symbol.asyncDispose]() {
