@@ -27,7 +27,12 @@ export class Network {
     this.#subnet = subnet;
     this.#hosts = hosts;
     for (const host of hosts)
-      this.#inbound.set(host, { cut: new Set(), refused: new Set(), loss: new Map() });
+      this.#inbound.set(host, {
+        cut: new Set(),
+        refused: new Set(),
+        loss: new Map(),
+        restored: Promise.resolve(),
+      });
     this.#cleanUp = () => {
       spawnSync('sh', ['-c', removal(this.#namespaces)]);
     };
@@ -134,7 +139,10 @@ export class Network {
         ];
         const table = ['*filter', ':INPUT ACCEPT', ...rules, 'COMMIT', ''].join('\n');
         const load = `printf '%s' "$1" | exec ip netns exec "$2" iptables-restore -w`;
-        await runChecked('sh', ['-c', load, 'sh', table, this.namespace(target)]);
+        const restore = () => runChecked('sh', ['-c', load, 'sh', table, this.namespace(target)]);
+        // In order: each table replaces the whole of the one before, so a late one would undo a newer change.
+        inbound.restored = inbound.restored.then(restore, restore);
+        await inbound.restored;
       }),
     );
   }

@@ -6,6 +6,15 @@ import { judge } from './checker.ts';
 import { complaintsOf } from './report.ts';
 import { World } from './world.ts';
 
+let lastWorld = Promise.resolve();
+
+/** One at a time: the start of a cluster is what needs the processors most, and would starve the helpers of the others. */
+function makeWorld(options) {
+  const make = () => World.make(options);
+  lastWorld = lastWorld.then(make, make);
+  return lastWorld;
+}
+
 /** Runs one scenario in a world of its own, writes its history, and says what came of it. Never rejects. */
 export async function runScenario(scenario, options, out, run = 1) {
   const startedAtMs = monotonicMs();
@@ -18,7 +27,7 @@ export async function runScenario(scenario, options, out, run = 1) {
   mkdirSync(directory, { recursive: true });
   const log = join(directory, run === 1 ? `${scenario.name}.log` : `${scenario.name}-${run}.log`);
   try {
-    await using world = await World.make({ ...options, ...scenario.world });
+    await using world = await makeWorld({ ...options, ...scenario.world });
     let excuses;
     try {
       excuses = await scenario.run(world);

@@ -42,6 +42,8 @@ import signal
 import socket
 import time
 
+NICE = os.getpriority(os.PRIO_PROCESS, 0)
+
 PR_SET_CHILD_SUBREAPER = 36
 PR_SET_MDWE = 65
 PR_MDWE_REFUSE_EXEC_GAIN = 1
@@ -88,6 +90,8 @@ class Helper:
 
         def run():
             try:
+                # Below a real-time parent, fork resets the nice value. A helper must not rank below its own test's etcd.
+                os.setpriority(os.PRIO_PROCESS, 0, NICE)
                 child(command, null, answer_write, stderr_write, mode)
             except BaseException as error:  # the parent must never go on in two processes
                 os.write(2, f"mutex-parent: cannot run {command['argv']}: {error}\n".encode())
