@@ -139,15 +139,24 @@ function hundredths(ms: number): number {
  * - The uptime is read before the lines. So a helper is killed only when no line had come by that uptime. When the file
  *   cannot be read (ENFILE, ENOMEM, lxcfs), the time that was waited is added to the last uptime.
  * - The script waits at descriptor 3, where only line feeds come. A `read` whose time is over can lose a part of a line.
- * - End of file means that the helper has ended. Its pid cannot belong to another process before that.
+ * - End of file means that the helper has ended. Its pid cannot belong to another process before that. A helper that
+ *   exits by itself sends the line `end` first; without it, the helper was killed or has crashed.
+ * - Descriptor 4 is CTDB's log. A write to it can block, so it comes after the kill.
  */
 const SCRIPT = `
 trap '' HUP INT QUIT TERM USR1 USR2 PIPE TSTP TTIN TTOU
 pid=$1 up=$2 uptime=$3 limit=$4
+finish() {
+  while read -r line; do said=$line; done
+  [[ $said == end ]] ||
+    echo "Lock lost - the helper (pid $pid) was killed or has crashed; look for the OOM killer in the kernel's log [lost-killed]" >&4
+  exit 0
+}
 while :; do
   { IFS=' ' read -r seconds _ <"$uptime"; } 2>/dev/null && up=$((10#\${seconds/./}))
   while read -r -t 0; do
-    read -r limit || exit 0
+    read -r line || finish
+    [[ $line == end ]] && said=end || limit=$line
   done
   [[ $limit == +* ]] && limit=$((up $limit))
   left=$((limit - up))
@@ -156,10 +165,11 @@ while :; do
   printf -v wait '%d.%02d' $((slice / 100)) $((slice % 100))
   read -r -t "$wait" -u 3
   status=$?
-  ((status == 1)) && exit 0
+  ((status == 1)) && finish
   ((status > 128)) && up=$((up + slice))
 done
-kill -KILL "$pid"
+kill -KILL "$pid" &&
+  echo "Lock lost - the watchdog killed the helper (pid $pid), which was stalled past its deadline; check this node's memory, swap and load [lost-watchdog]" >&4
 `;
 
 const BASH = '/bin/bash';
@@ -187,7 +197,7 @@ export function spawnWatchdog(
       cwd: '/',
       detached: true,
       env: { SCRIPT }, // not an argument: `ps` shows those
-      stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
+      stdio: ['pipe', 'ignore', 'ignore', 'pipe', 2],
     },
   );
   child.on('error', (error) => {
@@ -200,11 +210,17 @@ export function spawnWatchdog(
   // Node's type says that the second end is for reading only. It is a socket, used like the first.
   const pipes = [child.stdin, (child.stdio as ChildProcess['stdio'] | undefined)?.[3] as Socket | undefined];
   for (const pipe of pipes) pipe?.on('error', () => undefined); // the end of the process follows
+  const sayEnd = (): void => {
+    pipes[0]?.write('end\n');
+  };
+  process.on('exit', sayEnd);
+  child.on('close', () => process.off('exit', sayEnd));
   return {
     write: (line) => pipes[0]?.write(line),
     wake: () => pipes[1]?.write('\n'),
     isStopped: () => child.pid !== undefined && isStopped(child.pid),
     end: () => {
+      sayEnd();
       for (const pipe of pipes) pipe?.destroy();
     },
   };
