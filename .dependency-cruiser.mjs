@@ -6,7 +6,7 @@ export const ARROWS = {
   etcd: ['cluster', 'config', 'base'],
   lock: ['cluster', 'config', 'base'],
   process: ['lock', 'base'],
-  ctdb: ['cli', 'process', 'config', 'base'],
+  ctdb: ['cli', 'lock', 'process', 'config', 'base'],
   cli: ['config', 'base'],
   inspect: ['ctdb', 'process', 'lock', 'etcd', 'cluster', 'config', 'base'],
   commands: ['inspect', 'cli', 'ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],

@@ -6,6 +6,10 @@ import { whenAborted } from './base/clock.ts';
 import type { EtcdError } from './base/errors.ts';
 import { ClusterGuard } from './cluster/cluster-guard.ts';
 import type { Config } from './config/config.ts';
+import type { Recoverd } from './ctdb/caller.ts';
+import type { FenceLauncher } from './ctdb/fence-launcher.ts';
+import { untilCtdbdHangs } from './ctdb/liveness.ts';
+import { hostAddresses } from './process/addresses.ts';
 import { formatHolder } from './lock/holder-record.ts';
 import { newLeaseId } from './lock/lease-id.ts';
 import { makeMembers } from './etcd/make-members.ts';
@@ -46,7 +50,7 @@ async function findMembers(
 }
 
 /** Adds the check of each answer to a member. All members share what has been seen of the cluster. */
-function guardOf({ expectedClusterId, given }: Config): (member: Member) => Member {
+export function guardOf({ expectedClusterId, given }: Config): (member: Member) => Member {
   const expectedBy = given.clusterId === undefined ? 'expected_cluster_id' : '--cluster-id';
   const guard = new ClusterGuard(expectedClusterId, expectedBy);
   return (member) => guard.guard(member);
@@ -58,6 +62,7 @@ export async function helpCtdb(
   log: Log,
   answerPipe: AnswerPipe,
   version: string,
+  { recoverd, fence }: { recoverd: Recoverd | undefined; fence: FenceLauncher | undefined },
 ): Promise<ExitStatus> {
   const procfs = inspectProcfs(process.pid);
   const clock = makeRealClock(undefined, uptimeReader(procfs));
@@ -71,7 +76,7 @@ export async function helpCtdb(
 
   const name = findLockName(config, makeRunCommand(process.env));
   const directory = name.then((found) => lockDirectory(config.lockPrefix, config.locksDir, found));
-  directory.catch(() => undefined); // looked at when the members are known
+  directory.then((found) => fence?.setDirectory(found)).catch(() => undefined); // looked at when the members are known
 
   const found = withEndpoints(config);
   const members = await findMembers(found, log, terminated);
@@ -101,12 +106,15 @@ export async function helpCtdb(
       holderValue: (via) => {
         const { ttlMs, refreshMs } = timing;
         const names = { node: hostName, host: hostName, pnn: undefined, process: self, version };
-        return formatHolder({ ...names, ttlMs, refreshMs, since: new Date().toISOString(), via });
+        const addresses = recoverd && hostAddresses();
+        return formatHolder({ ...names, addresses, ttlMs, refreshMs, since: new Date().toISOString(), via });
       },
       isOnlyHere: isShared(config.endpoints, `${process.env['CTDB_BASE'] ?? '/etc/ctdb'}/nodes`).then(
         (shared) => shared === 'no',
       ),
       findV2Holder: async (byMs) => lookForV2Lock(await found, await name, { clock, log }, byMs),
+      fence,
+      untilCtdbdHangs: recoverd && ((signal) => untilCtdbdHangs(makeRunCommand(recoverd.env), clock, signal)),
       watchdog: config.watchdog ? makeWatchdog(clock, log) : NO_WATCHDOG,
     },
   );

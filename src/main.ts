@@ -14,6 +14,8 @@ import { ConfigError, describeFault, SetupError, systemReason, UsageError } from
 import { diagnosticText } from './base/diagnostic.ts';
 import type { Log } from './base/log.ts';
 import { writeText } from './base/write-text.ts';
+import { findRecoverd } from './ctdb/caller.ts';
+import { FenceLauncher, type FenceOrder, readFenceOrder } from './ctdb/fence-launcher.ts';
 import { helpCtdb } from './helper.ts';
 import { EXIT, type ExitStatus } from './lock/lifecycle.ts';
 import { makeLinuxHost } from './process/linux-host.ts';
@@ -79,13 +81,32 @@ async function serveCtdb(
   answerPipe: AnswerPipe,
   stderr: number,
 ): Promise<ExitStatus> {
+  const recoverd = findRecoverd(process.env);
+  // Before the configuration is read: a partition can take that file away too.
+  const fence = recoverd && new FenceLauncher(recoverd, makeStderrLog(0, stderr));
   const { config, warnings } = await loadConfig(args, process.env);
+  if (!config.fence) fence?.disable();
   const isByHand = isatty(STDOUT); // CTDB's is a pipe
   const log = makeStderrLog(isByHand && config.verbosity === 0 ? 1 : config.verbosity, stderr);
   if (isByHand)
     log.info('info-took', 'A 0 means that this program holds the cluster lock until you press Ctrl-C');
   for (const { id, text } of warnings) log.warning(id, text);
-  return helpCtdb(config, log, answerPipe, BUILD.version);
+  return helpCtdb(config, log, answerPipe, BUILD.version, { recoverd, fence });
+}
+
+/** Runs the fence that a helper has started. */
+async function serveFence(
+  order: FenceOrder,
+  args: Extract<Invocation, { command: 'helper' }>,
+  stderr: number,
+): Promise<ExitStatus> {
+  const { runFence } = await import('./fence.ts');
+  await runFence(
+    order,
+    async () => (await loadConfig(args, process.env)).config,
+    makeStderrLog(args.verbosity, stderr),
+  );
+  return EXIT.released;
 }
 
 /** Says why nothing was begun. The lines come before the byte: CTDB answers each byte except 0 with SIGTERM. */
@@ -141,9 +162,11 @@ async function main(): Promise<ExitStatus> {
   });
   endAtFaults(process, complain, answerPipe, EXIT.failed);
   try {
-    const args = parseCommandLine(words);
+    const order = readFenceOrder(words, process.env);
+    const args = parseCommandLine(order?.helperArgs ?? words);
     output.isForPeople = args.command !== 'helper';
     if (args.command !== 'helper') return await serveAdministrator(args);
+    if (order !== undefined) return await serveFence(order, args, stderr);
     const status = await serveCtdb(args, answerPipe, stderr);
     return output.isLost ? EXIT.failed : status;
   } catch (error) {

@@ -6,6 +6,8 @@ export interface HolderRecord {
   readonly host: string;
   /** CTDB's number of the node; only earlier helpers wrote it, and `status` adds it. */
   readonly pnn: number | undefined;
+  /** The IP addresses of the host, by which the fence finds the holder's node. Only in the record of a CTDB leader. */
+  readonly addresses?: readonly string[] | undefined;
   readonly process: ProcessIdentity;
   /** When the lock was asked for: ISO 8601, UTC. */
   readonly since: string;
@@ -34,6 +36,7 @@ export function formatHolder(record: HolderRecord): string {
     start_ticks: record.process.startTicks,
     boot_id: record.process.bootId,
     namespaces: record.process.namespaces,
+    addresses: record.addresses?.join(' '),
   });
 }
 
@@ -61,7 +64,9 @@ export function parseHolder(value: string): HolderRecord | null {
   if (pid === undefined || startTicks === undefined || ttl === undefined || refresh === undefined)
     return null;
   if (bootId === undefined || namespaces === undefined) return null;
+  const addresses = text('addresses')?.split(' ');
   return {
+    ...(addresses && { addresses }),
     node: node ?? '',
     host: host ?? '',
     pnn: number('pnn'),

@@ -9,6 +9,7 @@ import type { Acquisition } from './acquire.ts';
 import type { Disposer } from '../base/clock.ts';
 import type { EndReason } from './end-reason.ts';
 import { describeFault, EtcdError, etcdErrorText, SetupError } from '../base/errors.ts';
+import type { Fence } from './fence.ts';
 import { hold, type HoldTools } from './hold.ts';
 import { describeHolder } from './holder-record.ts';
 import { ParentWatch } from './parent-watch.ts';
@@ -23,9 +24,14 @@ export type ExitStatus = (typeof EXIT)[keyof typeof EXIT];
 
 export type LifecycleTools = Omit<TakeTools & HoldTools, 'onLeaseSession' | 'parent' | 'wallClockWatch'> & {
   readonly answerPipe: AnswerPipe;
+  /** Only when CTDB started this helper in an election. */
+  readonly fence?: Fence | undefined;
   /** Begins what only reports while the lock is held, and decides nothing. Returns the function that ends it. */
   readonly startWatches?: () => Disposer;
 };
+
+// How long the fence waits for an etcd that has just failed the helper: enough to ask three members.
+const SECOND_TRY_MS = 750;
 
 type HoldingTools = LifecycleTools & HoldTools;
 type Held = Extract<Acquisition, { readonly kind: 'held' }>;
@@ -64,7 +70,7 @@ export async function takeAndHold(request: LockRequest, tools: LifecycleTools): 
 
 async function endWithoutLock(
   result: NotHeld,
-  { answerPipe, log }: LifecycleTools,
+  { answerPipe, log, fence }: LifecycleTools,
   release: Release,
 ): Promise<ExitStatus> {
   switch (result.kind) {
@@ -74,6 +80,7 @@ async function endWithoutLock(
     case 'failed':
       log.error(idOf(result.error), textOf(result.error));
       answerPipe.answer(ANSWER.error);
+      if (result.error instanceof EtcdError) fence?.start(SECOND_TRY_MS);
       await release.run(maySplit(result.error));
       return EXIT.failed;
     case 'contended':
@@ -90,7 +97,7 @@ async function answerAndHold(
   tools: HoldingTools,
   release: Release,
 ): Promise<ExitStatus> {
-  const { answerPipe, log, terminated, wallClockWatch } = tools;
+  const { answerPipe, log, terminated, wallClockWatch, clock, timing, fence } = tools;
   // Nothing is started after the deadline: the watchdog would kill this process before it has answered and revoked its
   // lease.
   const holding = deadline.hasPassed() ? undefined : hold(held, deadline, provenAtMs, tools);
@@ -111,12 +118,17 @@ async function answerAndHold(
     await release.run();
     return EXIT.released;
   }
+  // Nobody else can take the lock before the margin after the deadline is over. The fence may spend half of it on etcd.
+  const halfMarginMs = timing.marginMs(timing.ttlMs) / 2;
+  fence?.arm(halfMarginMs);
   log.info('info-took', `Took lock ${held.key}, create revision ${held.createRevision.toString()}`);
   warnOfRaisedTtl(session.grantedTtlMs, tools);
   const stopWatching = tools.startWatches?.();
   const reason = await holding;
   stopWatching?.();
-  return await endHolding(reason, tools, release);
+  const ending = endHolding(reason, tools, release); // ends the claim before it returns
+  fence?.start(Math.max(0, deadline.atMs - clock.now()) + halfMarginMs);
+  return await ending;
 }
 
 /**
@@ -136,7 +148,7 @@ function warnOfRaisedTtl(grantedMs: number | undefined, { timing, log }: Holding
 
 async function endHolding(
   reason: EndReason,
-  { answerPipe, log }: LifecycleTools,
+  { answerPipe, log, fence }: LifecycleTools,
   release: Release,
 ): Promise<ExitStatus> {
   switch (reason.kind) {
@@ -146,6 +158,8 @@ async function endHolding(
         ? 'Released the lock'
         : 'Gave up the lock, but etcd does not answer, so it is free when its lease has ended';
       log.info('info-released', reason.kind === 'terminated' ? said : `${said}: the parent process is gone`);
+      if (reason.kind === 'parentGone' && fence !== undefined)
+        log.error('lost-parent', "Lock lost - CTDB's recovery daemon has exited without releasing it");
       return EXIT.released;
     }
     case 'ctdbdHangs':

@@ -1,5 +1,6 @@
-import { copyFile, mkdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { copyFile, cp, mkdir, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { removeTemporaryDirectory, temporaryDirectory } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
 import { nextSubnet } from './hub.ts';
@@ -155,9 +156,12 @@ export class CtdbCluster {
     }
   }
 
-  /** Pulls the plug on all nodes and removes their files. */
+  /** Pulls the plug on all nodes and removes their files. CTDB_LOGS names a directory in which their logs are kept. */
   async stop() {
     await Promise.all([...this.nodes, this.clientMachine].map((machine) => machine?.powerOff()));
+    const kept = process.env['CTDB_LOGS'];
+    for (const { pnn, log } of kept ? this.nodes : [])
+      if (existsSync(log.file)) await cp(log.file, join(kept, `${basename(this.#directory)}-node${pnn}.log`));
     removeTemporaryDirectory(this.#directory);
   }
 

@@ -12,6 +12,7 @@ const COMPLAINTS = [
   /Unable to take cluster lock - (timeout|unknown error)/,
   /Banning node/,
   /banning credits/,
+  /\[fence-/,
 ];
 
 /** Looks at what happens in a cluster from its making on. */

@@ -1,0 +1,52 @@
+// Judges a partition by what clients can get, and by when nodes stop.
+import assert from 'node:assert/strict';
+import { copyFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { waitFor } from '../../support/wait.ts';
+
+export const FENCED = /\[fence-(no-etcd|other-side)\]$/;
+/** ctdbd has acted on a ban. */
+export const BANNED = /^Banning this node/;
+/** The end of a recovery, on each node that took part. */
+export const RECOVERED = /^Recovery has finished/;
+
+/** CTDB gives a node up after 3 to 4 s. */
+export const SHORT_KEEPALIVE = { KeepaliveInterval: 1, KeepaliveLimit: 3 };
+
+/** How long a node that did not lead may go on after the other side's recovery (docs/safety.md). */
+export const FOLLOWER_WINDOW_MS = 15_000;
+
+let files = 0;
+
+/** Asks every node, at its own address, for one file exclusively. Resolves to the PNNs of those that grant it. */
+export async function nodesThatGrant({ nodes, shared, clientMachine }) {
+  files += 1;
+  const file = `exclusive${files}`;
+  await writeFile(join(shared, 'data', file), '');
+  await copyFile(new URL('./smb-open.py', import.meta.url), join(shared, 'smb-open.py'));
+  const args = ['/shared/smb-open.py', 'data', file, '4', ...nodes.map(({ address }) => address)];
+  const { status, stdout, stderr } = await clientMachine.run('/usr/bin/python3', args);
+  assert.equal(status, 0, stderr);
+  return nodes.filter(({ address }) => stdout.includes(`${address} granted`)).map(({ pnn }) => pnn);
+}
+
+/** The public addresses that a node's kernel has. */
+export async function publicAddressesOn(node) {
+  const { stdout } = await node.run('ip', ['-oneline', 'address']);
+  return node.plan.publicAddresses.filter((address) => stdout.includes(` ${address}/`));
+}
+
+/** One node of `side` grants an exclusive file. The other nodes do not, and drop their public addresses. */
+export async function assertOnlySideServes(ctdb, side) {
+  const isOfSide = (pnn) => side.includes(ctdb.node(pnn));
+  const isGranted = async () => {
+    const pnns = await nodesThatGrant(ctdb);
+    assert.ok(pnns.length <= 1 && pnns.every(isOfSide), `split brain: nodes ${pnns.join()} grant one file`);
+    return pnns.length === 1;
+  };
+  await waitFor('a node grants the file', isGranted, { withinMs: 60_000 });
+  for (const node of ctdb.others(...side)) {
+    const hasNone = async () => (await publicAddressesOn(node)).length === 0;
+    await waitFor(`node ${node.pnn} has no public address`, hasNone, { withinMs: 10_000, everyMs: 500 });
+  }
+}
