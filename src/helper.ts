@@ -13,6 +13,7 @@ import { hostAddresses } from './process/addresses.ts';
 import { formatHolder } from './lock/holder-record.ts';
 import { newLeaseId } from './lock/lease-id.ts';
 import { makeMembers } from './etcd/make-members.ts';
+import { nodeAddresses } from './ctdb/nodes.ts';
 import { isShared } from './etcd/is-shared.ts';
 import { EXIT, takeAndHold, type ExitStatus } from './lock/lifecycle.ts';
 import { makeLinuxHost } from './process/linux-host.ts';
@@ -83,6 +84,7 @@ export async function helpCtdb(
   if (members === undefined) return EXIT.released;
   members[0]?.connect();
 
+  const runForCtdb = makeRunCommand(recoverd?.env ?? process.env);
   const { hostName, self } = host;
   const onFailure = (error: EtcdError): void => {
     log.attempt(error.id, `${error.endpoint}: ${error.message}`);
@@ -109,12 +111,12 @@ export async function helpCtdb(
         const addresses = recoverd && hostAddresses();
         return formatHolder({ ...names, addresses, ttlMs, refreshMs, since: new Date().toISOString(), via });
       },
-      isOnlyHere: isShared(config.endpoints, `${process.env['CTDB_BASE'] ?? '/etc/ctdb'}/nodes`).then(
+      isOnlyHere: isShared(config.endpoints, () => nodeAddresses(runForCtdb, process.env)).then(
         (shared) => shared === 'no',
       ),
       findV2Holder: async (byMs) => lookForV2Lock(await found, await name, { clock, log }, byMs),
       fence,
-      untilCtdbdHangs: recoverd && ((signal) => untilCtdbdHangs(makeRunCommand(recoverd.env), clock, signal)),
+      untilCtdbdHangs: recoverd && ((signal) => untilCtdbdHangs(runForCtdb, clock, signal)),
       watchdog: config.watchdog ? makeWatchdog(clock, log) : NO_WATCHDOG,
     },
   );

@@ -1,6 +1,13 @@
 /** The nodes of the cluster. CTDB leaves out entries that were deleted from the nodes file, so PNNs can have gaps. */
+import { isIP } from 'node:net';
 import type { RunCommand } from '../base/command.ts';
+import { readFileInTime } from '../base/read-file.ts';
+import { ctdbFile, type Environment } from './paths.ts';
 import { rowsOf, runCtdb } from './tool.ts';
+
+// Half of the 4 s in which CTDB gets its answer.
+const ADDRESSES_TIMEOUT_MS = 2_000;
+const LARGEST_NODES_FILE_BYTES = 65_536;
 
 export interface CtdbNode {
   readonly pnn: number;
@@ -28,6 +35,15 @@ export async function listNodes(run: RunCommand, timeoutMs?: number): Promise<Ct
   const outcome = await runCtdb(run, ['-X', 'listnodes'], timeoutMs);
   if (outcome.kind !== 'exited' && outcome.kind !== 'missing') return undefined;
   return rowsOf(outcome).map(([pnn, address = '']) => ({ pnn: Number(pnn), address }));
+}
+
+/** The addresses of `listNodes`. Where the tool is not found or lists none, those in the nodes file. */
+export async function nodeAddresses(run: RunCommand, env: Environment): Promise<string[] | undefined> {
+  const nodes = await listNodes(run, ADDRESSES_TIMEOUT_MS);
+  if (nodes?.length !== 0) return nodes?.map(({ address }) => address);
+  const file = await readFileInTime(ctdbFile(env, 'nodes'), LARGEST_NODES_FILE_BYTES).catch(() => undefined);
+  const lines = (file?.bytes.toString() ?? '').split('\n').map((line) => line.trim());
+  return lines.filter((line) => isIP(line) !== 0); // a deleted node has a # in front
 }
 
 /** The nodes of the running ctdbd, with their flags. Needs no leader. Undefined when ctdbd does not answer. */

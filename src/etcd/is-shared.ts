@@ -1,7 +1,6 @@
 import { BlockList, connect, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { readFileInTime } from '../base/read-file.ts';
 import type { Endpoint } from '../config/config.ts';
 import { lookUp } from './names.ts';
 
@@ -9,7 +8,6 @@ import { lookUp } from './names.ts';
 const LIMIT_MS = 250;
 // The names of loopback addresses are in /etc/hosts, which is read at once.
 const NAMES_LIMIT_MS = 1_000;
-const LARGEST_NODES_FILE = 65_536; // in bytes
 
 // A connection to 0.0.0.0 or :: goes to loopback.
 const LOOPBACK = new BlockList();
@@ -18,8 +16,8 @@ LOOPBACK.addAddress('0.0.0.0');
 LOOPBACK.addAddress('::1', 'ipv6');
 LOOPBACK.addAddress('::', 'ipv6');
 
-const isLoopback = (address: string): boolean =>
-  LOOPBACK.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4');
+const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
+const isLoopback = (address: string): boolean => LOOPBACK.check(address, familyOf(address));
 
 /** True when all endpoints lead to loopback addresses, whatever they are called. */
 async function areLoopback(endpoints: readonly Endpoint[]): Promise<boolean> {
@@ -32,13 +30,16 @@ async function areLoopback(endpoints: readonly Endpoint[]): Promise<boolean> {
   return Promise.race([all, delay(NAMES_LIMIT_MS, false, { ref: false })]);
 }
 
-/** None where systemd's RestrictAddressFamilies= forbids the question. */
-function ownAddresses(): readonly string[] {
+/** The first of `addresses` that belongs to this host, however it is spelled. */
+function findOwn(addresses: readonly string[]): string | undefined {
+  const own = new BlockList();
   try {
-    return Object.values(networkInterfaces()).flatMap((found) => found?.map(({ address }) => address) ?? []);
+    for (const { address } of Object.values(networkInterfaces()).flatMap((found) => found ?? []))
+      own.addAddress(address, familyOf(address));
   } catch {
-    return [];
+    // systemd's RestrictAddressFamilies= forbids the question.
   }
+  return addresses.find((address) => own.check(address, familyOf(address)));
 }
 
 /** True when something accepts a connection there. */
@@ -59,20 +60,20 @@ function answers(host: string, port: number): Promise<boolean> {
  * at this node's own address. An etcd with one member is then another one on each node, as distributions start it by
  * default. `unclear`: the ports do answer there, so the other nodes can, if `hosts` has that address on them. Never rejects.
  * @param endpoints none with `srv_domain`, whose records are the same for all nodes
- * @param nodesFile CTDB's list of nodes, one address a line
+ * @param nodeAddresses those of CTDB's nodes; called only for loopback endpoints. When they are unknown, or none is this
+ * host's, nothing shows that another node reaches the endpoints, and the result is `no`
  */
 export async function isShared(
   endpoints: readonly Endpoint[],
-  nodesFile: string,
+  nodeAddresses: () => Promise<readonly string[] | undefined>,
 ): Promise<'yes' | 'no' | 'unclear'> {
   if (endpoints.length === 0 || !(await areLoopback(endpoints))) return 'yes';
-  const file = await readFileInTime(nodesFile, LARGEST_NODES_FILE).catch(() => undefined);
-  const words = (file?.bytes.toString('latin1') ?? '').split(/\s+/);
-  const nodes = words.filter((word) => isIP(word) !== 0); // a removed node has a # in front
-  const local = ownAddresses();
-  const own = nodes.find((node) => local.includes(node));
+  const nodes = await nodeAddresses();
+  if (nodes === undefined) return 'no';
   // Nodes with loopback addresses are all on one host.
-  if (nodes.length < 2 || own === undefined || isLoopback(own)) return 'yes';
+  if (nodes.length < 2 || nodes.every(isLoopback)) return 'yes';
+  const own = findOwn(nodes.filter((node) => !isLoopback(node)));
+  if (own === undefined) return 'no';
   const found = await Promise.all(endpoints.map(({ port }) => answers(own, port)));
   return found.includes(true) ? 'unclear' : 'no';
 }

@@ -2,6 +2,7 @@ import { sleepUntil } from '../../base/clock.ts';
 import { EtcdError } from '../../base/errors.ts';
 import type { LeaseId, Member } from '../../cluster/member.ts';
 import type { AdminMember, ListedMember } from '../../etcd/admin.ts';
+import { nodeAddresses } from '../../ctdb/nodes.ts';
 import { isShared } from '../../etcd/is-shared.ts';
 import { newLeaseId } from '../../lock/lease-id.ts';
 import type { CommandContext } from '../context.ts';
@@ -72,15 +73,14 @@ export async function checkOneStore(
  */
 export async function checkReach(
   members: readonly AdminMember[],
-  { clock, env }: CommandContext,
+  { clock, env, run }: CommandContext,
   report: CheckReport,
 ): Promise<boolean> {
-  const nodesFile = `${env['CTDB_BASE'] ?? '/etc/ctdb'}/nodes`;
   const [first] = members;
   if (first === undefined) return false;
   const shared = await isShared(
     members.map(({ address }) => address),
-    nodesFile,
+    () => nodeAddresses(run, env),
   );
   if (shared === 'yes') return false;
   if ((await orUndefined(limited(clock, (call) => first.listMembers(call))))?.members.length !== 1)

@@ -4,6 +4,7 @@ import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { nodeAddresses } from '../../../src/ctdb/nodes.ts';
 import { isShared } from '../../../src/etcd/is-shared.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
@@ -21,10 +22,12 @@ before(async () => {
 });
 after(() => servers.forEach(({ server }) => server.close()));
 
-const judge = (host, port, nodes) => {
+const judge = (host, port, nodes, listnodes = { kind: 'missing' }) => {
   const file = join(directory, 'nodes');
   writeFileSync(file, nodes.map((line) => `${line}\n`).join(''));
-  return isShared([{ secure: false, host, port }], file);
+  return isShared([{ secure: false, host, port }], () =>
+    nodeAddresses(async () => listnodes, { CTDB_BASE: directory }),
+  );
 };
 
 void describe('an etcd that listens on loopback alone', { skip: own === undefined }, () => {
@@ -36,9 +39,25 @@ void describe('an etcd that listens on loopback alone', { skip: own === undefine
       assert.equal(await judge(host, portOf(0), ['192.0.2.1', own]), 'no');
   });
 
+  void it('is only here when CTDB lists other nodes that are in no nodes file', async () => {
+    const listnodes = { kind: 'exited', code: 0, stdout: `|0|${own}|\n|1|192.0.2.1|\n` };
+    assert.equal(await judge('127.0.0.1', portOf(0), [], listnodes), 'no');
+  });
+
+  void it('is only here when the nodes are unknown, or this one is not among them', async () => {
+    assert.equal(await judge('127.0.0.1', portOf(0), [], { kind: 'timeout' }), 'no');
+    assert.equal(await judge('127.0.0.1', portOf(0), ['203.0.113.1', '203.0.113.2']), 'no');
+  });
+
+  void it('is probed at the address of this node, however that is spelled', async () => {
+    const nodes = ['2001:db8::1', `0:0:0:0:0:FFFF:${own}`];
+    assert.equal(await judge('127.0.0.1', portOf(0), nodes), 'no');
+    assert.equal(await judge('127.0.0.1', portOf(1), nodes), 'unclear');
+  });
+
   void it('serves the only node there is', async () => {
-    assert.equal(await judge('127.0.0.1', portOf(0), [own, '#192.0.2.1']), 'yes');
-    assert.equal(await isShared([{ host: '127.0.0.1', port: portOf(0) }], '/no/nodes'), 'yes');
+    assert.equal(await judge('127.0.0.1', portOf(0), [own, '#192.0.2.1', '# 192.0.2.2']), 'yes');
+    assert.equal(await judge('127.0.0.1', portOf(0), []), 'yes');
   });
 
   void it('serves nodes that are all on this host', async () =>
@@ -47,6 +66,6 @@ void describe('an etcd that listens on loopback alone', { skip: own === undefine
   void it('can be reached by the others when it listens on all addresses, or is not on loopback', async () => {
     assert.equal(await judge('127.0.0.1', portOf(1), [own, '192.0.2.1']), 'unclear');
     assert.equal(await judge('etcd1.example.com', portOf(0), [own, '192.0.2.1']), 'yes');
-    assert.equal(await isShared([], join(directory, 'nodes')), 'yes'); // srv_domain
+    assert.equal(await isShared([], assert.fail), 'yes'); // srv_domain
   });
 });
