@@ -7,6 +7,8 @@ import { spawnTied } from './processes.ts';
 import { within } from './wait.ts';
 
 const PARENT_PROGRAM = fileURLToPath(new URL('./mutex-parent.py', import.meta.url));
+// The one in PATH can be the shim of a version manager, which costs more processor time than the helper that is tested.
+const PYTHON = existsSync('/usr/bin/python3') ? '/usr/bin/python3' : 'python3';
 const HELPER_PROGRAM = fileURLToPath(new URL('../../dist/ctdb_etcd_lock', import.meta.url));
 
 /** The packed binary, which is what these tests are about: never the TypeScript. */
@@ -170,7 +172,7 @@ export class MutexParent {
   /** Starts the parent; `wrap` is a command in front of it, such as `['unshare', '--pid', '--fork', …]`. */
   static start(wrap = []) {
     // `env` only because a command has to come first.
-    const args = [...wrap, 'python3', PARENT_PROGRAM];
+    const args = [...wrap, PYTHON, PARENT_PROGRAM];
     return new MutexParent(spawnTied('env', args, { stdio: ['pipe', 'pipe', 'inherit'] }));
   }
 
