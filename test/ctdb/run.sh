@@ -23,7 +23,7 @@ run_file() {
   said=$(mktemp)
   # shellcheck disable=SC2086
   apart node --test --test-reporter=spec ${NODE_TEST_ARGS-} "$file" >"$said" 2>&1 || status=$?
-  printf '\nctdb: %s\n' "$file"
+  printf '\nctdb: %s took %d s\n' "$file" "$SECONDS"
   cat "$said"
   rm -f "$said"
   return "$status"
