@@ -183,6 +183,12 @@ export const KEY_TEXTS: Readonly<Record<KeyName, KeyText>> = {
     example: '1f4c0e6a5b3d2c98',
     origin: 'python-etcd',
   },
+  accept_warnings: {
+    meaning: 'Warnings that check reports as notes. A problem cannot be accepted',
+    type: 'list',
+    example: 'times-watchdog, warn-verify',
+    origin: 'new',
+  },
   version_prefix: {
     meaning: 'No effect: etcd v3 has no paths',
     type: 'text',
@@ -222,7 +228,7 @@ export interface DescribedKey extends KeyText, Pick<Key<unknown>, 'want' | 'stan
 export const DESCRIBED_KEYS: readonly DescribedKey[] = (Object.keys(KEY_TEXTS) as KeyName[]).map((name) => {
   const { want, standard }: Key<unknown> = KEYS[name];
   const text = KEY_TEXTS[name];
-  const byDefault = standard ?? text.usual;
+  const byDefault = standard || text.usual;
   return { ...text, name, want, ...(byDefault === undefined ? {} : { standard: byDefault }) };
 });
 

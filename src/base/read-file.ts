@@ -37,7 +37,7 @@ const running = new Map<string, Promise<FileContent>>();
 export async function readFileInTime(path: string, largestBytes: number): Promise<FileContent> {
   const { promise: late, reject } = Promise.withResolvers<never>();
   const timer = setTimeout(() => {
-    const what = `its file system did not answer within ${LIMIT_MS / 1_000} s; mount it again, or use a local disk`;
+    const what = `its file system did not answer within ${LIMIT_MS / 1_000} s`;
     reject(new FileError('hung', what));
   }, LIMIT_MS);
   const reading = running.get(path) ?? read(path, largestBytes).finally(() => running.delete(path));

@@ -1,4 +1,5 @@
 import type { Verbosity } from '../base/log.ts';
+import type { Fields } from './keys.ts';
 
 /** One address to dial. */
 export interface Endpoint {
@@ -32,47 +33,33 @@ export interface LoginConfig {
  * shuts down a node whose string differs.
  */
 export interface Identity {
-  /** `--name`, in capitals. */
+  /** `--directory`, such as `/_locks/_ctdb/FILES`. */
+  readonly directory?: string | undefined;
+  /** `--name`, in capitals. In a `Config` it is also the last segment of `--directory`. */
   readonly name: string | undefined;
   /** `--cluster-id`, as a decimal string. */
   readonly clusterId: string | undefined;
 }
 
-/** All settings of the administrator, checked. */
-export interface Config {
+/** All settings of the administrator, checked. `Fields` has those that are the value of one key. */
+export interface Config extends Fields {
   /** The file that was read. Undefined when there is none, so that every value is the default. */
   readonly file: string | undefined;
   readonly verbosity: Verbosity;
   /** Never empty unless `srvDomain` is set. The SRV records then name the endpoints. */
   readonly endpoints: readonly Endpoint[];
-  readonly srvDomain: string | undefined;
   /**
    * The setting that asks for TLS, such as `protocol = https` or `ca_cert`. Members found by `srvDomain` must then use
    * TLS.
    */
   readonly tlsWantedBy: string | undefined;
-  /** False: the lock is taken and renewed through the first endpoint only. */
-  readonly useOtherMembers: boolean;
-  readonly ttlMs: number;
   readonly refreshMs: number;
   /** Starts with `/` and does not end with it. */
   readonly lockPrefix: string;
   /** Neither starts nor ends with `/`. */
   readonly locksDir: string;
-  /** The name of the lock. Undefined: `testparm` is asked. */
-  readonly netbiosName: string | undefined;
-  readonly watchdog: boolean;
-  /** True: a node that may be on the losing side of a partition stops serving files. */
-  readonly fence: boolean;
   readonly tls: TlsConfig;
   readonly login: LoginConfig | undefined;
-  /**
-   * Upper limit for one attempt on one member, in milliseconds, below the limit that the TTL gives. Undefined: only
-   * that limit applies.
-   */
-  readonly readTimeoutMs: number | undefined;
-  /** Upper limit for setting up one connection, in milliseconds. Undefined: the limit of one attempt applies. */
-  readonly dialTimeoutMs: number | undefined;
   /** A decimal uint64: `expected_cluster_id` of the file, or `--cluster-id` of the lock string. */
   readonly expectedClusterId: string | undefined;
   /** The identity in the lock string. The file does not contradict it. */

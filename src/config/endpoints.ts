@@ -12,6 +12,9 @@ export interface Address {
 // A limit to what one start dials. No etcd cluster has more members; 5 to 7 are usual.
 export const MOST_ENDPOINTS = 32;
 
+// In characters. DNS allows 253. The time to convert an international name grows with the square of its length.
+const LONGEST_HOST = 1_024;
+
 // A part of a host name by RFC 1123, with the underscore that internal names often have.
 const LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 
@@ -38,6 +41,7 @@ function ipv6Of(text: string): string | undefined {
 
 /** A host name or address without a port, in the form that is dialed: an international name as `xn--…`. */
 export function hostOf(text: string): string | undefined {
+  if (text.length > LONGEST_HOST) return undefined;
   if (text.includes(':')) return ipv6Of(text);
   if (isHostName(text)) return text;
   const name = INTERNATIONAL.test(text) ? domainToASCII(text) : '';
@@ -48,7 +52,7 @@ export function hostOf(text: string): string | undefined {
 export function addressOf(text: string): Address | undefined {
   const [, scheme, inUrl = text] = /^(https?):\/\/(.*?)\/?$/i.exec(text) ?? [];
   const [, bracketed, name = inUrl, digits] =
-    /^(?:\[([^\]]*:[^\]]*)\]|([^:[\]]*))(?::([0-9]{1,5}))?$/.exec(inUrl) ?? [];
+    /^(?:\[([^\]:]*:[^\]]*)\]|([^:[\]]*))(?::([0-9]{1,5}))?$/.exec(inUrl) ?? [];
   const host = hostOf(bracketed ?? name);
   const port = digits === undefined ? undefined : Number(digits);
   if (host === undefined || port === 0 || (port ?? 0) > 65_535) return undefined;

@@ -1,63 +1,68 @@
+import { dirname, resolve } from 'node:path';
+import type { Diagnostic } from '../base/diagnostic.ts';
 import { ConfigError } from '../base/errors.ts';
-import type { Notice } from '../base/log.ts';
+import { plain } from '../base/nearest.ts';
 import { quote } from '../base/quote.ts';
-import { CHANNEL_OPTIONS, type Key, type KeyName, KEYS } from './keys.ts';
+import {
+  ALL_KEYS,
+  CHANNEL_OPTIONS,
+  type Fields,
+  type Key,
+  type KeyName,
+  KEYS,
+  type ValueOf,
+} from './keys.ts';
+import { type Assignment, parseLine } from './line.ts';
 import { meantKey } from './meant-key.ts';
+import { correctionOf } from './meant-value.ts';
 import { utf8Of } from './text-file.ts';
 
-/** One `key = value` line. */
-interface Entry {
-  readonly key: string;
-  readonly value: string;
+interface Entry extends Assignment {
   /** Counted from 1. */
   readonly line: number;
 }
 
-type ValueOf<Name extends KeyName> =
-  | NonNullable<ReturnType<(typeof KEYS)[Name]['read']>>
-  | ((typeof KEYS)[Name] extends { readonly standard: string } ? never : undefined);
-
-const ALL_KEYS: ReadonlyMap<string, Key<unknown>> = new Map(Object.entries({ ...KEYS, ...CHANNEL_OPTIONS }));
-
 /** The name of a member or of a node. As the name of the lock it would make another lock on each node. */
 const OWN_NAME = /^(etcd|ctdb|member|node)?_?name$/i;
 
-const WANT_LINE =
-  'want "key = value" with letters, digits, "_", "." or "-" as key, or a comment that starts with "#"';
+// Of one identifier. Every start of the helper writes them to CTDB's log.
+const MOST_WARNINGS = 20;
 
-// What no text has: control characters other than the tab, and what stands for bytes that are not UTF-8.
-// eslint-disable-next-line no-control-regex -- control characters are what it looks for
-const CONTROL_CHARACTER = /[\u0000-\u0008\u000a-\u001f\u007f]/;
-const BROKEN = '\ufffd';
-
-// Quotes, and what word processors and web pages write instead of them.
-const QUOTE = /^\s*["'\u00ab\u00bb\u2018-\u201f\u2039\u203a\u300c-\u300f\uff02\uff07]/;
-
-/** The value in the text after `=`: between quotes, or up to a comment. Undefined when a quote has no end. */
-function valueIn(text: string): string | undefined {
-  const [quoted, double, single] = /^\s*(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?$/.exec(text) ?? [];
-  if (quoted !== undefined) return double ?? single;
-  return QUOTE.test(text) ? undefined : text.replace(/\s#.*/, '').trim();
+/** True when no message may show this value. */
+function mayHoldSecret({ name, value }: Assignment): boolean {
+  // A password is also written after the user name, or in place of the path of its file.
+  if (/^(username|password)$|creds$/.test(name) || (/password|^key$/.test(name) && !value.startsWith('/')))
+    return true;
+  // The credentials of a URL, the rest of another line, a pasted key.
+  return /[@=]|passw(or)?d[\s:]|PRIVATE KEY/i.test(value);
 }
 
 /** The values of a configuration file, each checked by itself. */
 export class ConfigFile {
   readonly path: string;
-  readonly warnings: Notice[] = [];
-  readonly #entries: ReadonlyMap<string, Entry>;
+  readonly warnings: Diagnostic[] = [];
+  readonly #warningCounts = new Map<string, number>();
+  readonly #entries = new Map<string, Entry>();
 
-  /**
-   * Reads lines of `key = value`, with blank lines and comments (`#` at the start of a line or after white space).
-   * @throws {ConfigError} for the first line that is refused. The message shows no value whose key is missing, because it
-   * may be a password
-   */
+  /** @throws {ConfigError} for a line that is refused */
   constructor(path: string, bytes: Buffer) {
     this.path = path;
-    const lines = utf8Of(bytes).toString('utf8').replace(/\r\n?/g, '\n').split('\n');
-    const entries = lines.flatMap((content, index) => this.#entryIn(content, index + 1) ?? []);
-    // The last of two lines with the same key counts, as in the predecessor, which filled a dictionary.
-    this.#entries = new Map(entries.map((entry) => [entry.key, entry]));
-    for (const entry of entries) this.#check(entry);
+    const lines = utf8Of(bytes)
+      .toString('utf8')
+      .split(/\r\n?|\n/);
+    let previous: string | undefined;
+    lines.forEach((text, index) => {
+      const parsed = parseLine(text);
+      if (parsed === undefined) return;
+      if ('id' in parsed) throw this.#error(index + 1, parsed);
+      const entry = { ...parsed, line: index + 1 };
+      const key = ALL_KEYS.get(entry.name);
+      if (key === undefined) this.#checkUnknown(entry, previous === 'password');
+      else this.#set(entry, key);
+      previous = entry.name;
+    });
+    for (const [name, key] of ALL_KEYS) if (this.#isUnset(name, key)) this.#entries.delete(name);
+    for (const entry of this.#entries.values()) this.#check(entry);
   }
 
   has(name: KeyName): boolean {
@@ -71,6 +76,14 @@ export class ConfigFile {
     return (text === undefined ? undefined : key.read(text)) as ValueOf<Name>;
   }
 
+  /** The values of the keys that name a field of `Config`. */
+  fields(): Fields {
+    const fields = [...ALL_KEYS].flatMap(([name, { field }]) =>
+      field === undefined ? [] : [[field, this.get(name as KeyName)]],
+    );
+    return Object.fromEntries(fields) as Fields;
+  }
+
   /** The channel options of gRPC that the file sets. */
   channelOptions(): Readonly<Record<string, string | number>> {
     const options = Object.entries(CHANNEL_OPTIONS).flatMap(([name, { read }]) => {
@@ -80,75 +93,102 @@ export class ConfigFile {
     return Object.fromEntries(options);
   }
 
-  /** The error for the value of a key. `want` is a noun phrase. A value that may hold a secret is not shown. */
-  refuse(name: string, want: string, id = 'conf-refused'): ConfigError {
-    const { value, line } = this.#entries.get(name) ?? { value: '', line: 0 };
-    // A password is also written after the user name, or in place of the path of its file.
-    const isSecret =
-      name === 'password' || (/^username|password|^key$|creds$/.test(name) && !value.startsWith('/'));
-    const shown = isSecret || value.includes('@') ? '(not shown)' : quote(value);
-    return this.#error(id, line, `${name} is ${shown}, want ${want}`);
+  /** The error for the value of a key that the file sets. `want` is a noun phrase. */
+  refuse(name: string, want: string, id: string, remedy?: string): ConfigError {
+    const entry = this.#entries.get(name);
+    const shown = entry === undefined || mayHoldSecret(entry) ? '(not shown)' : quote(entry.value);
+    return this.#error(entry?.line ?? 0, { id, message: `${name} is ${shown}, want ${want}`, remedy });
   }
 
-  #entryIn(content: string, line: number): Entry | undefined {
-    if (CONTROL_CHARACTER.test(content))
-      throw this.#error('conf-bytes', line, 'a control character, want plain text');
-    if (/^\s*(#|$)/.test(content)) return undefined;
-    const equals = content.indexOf('=');
-    const key = content.slice(0, Math.max(equals, 0)).trim();
-    const value = valueIn(content.slice(equals + 1));
-    if (key.includes(BROKEN) || value?.includes(BROKEN) === true)
-      throw this.#error('conf-bytes', line, 'bytes that are not UTF-8, want plain text');
-    if (!/^[\w.-]{1,64}$/.test(key)) {
-      const strangers = key.replace(/[ -~]/g, '');
-      const found = strangers === '' ? '' : `a key with ${quote(strangers)}, `;
-      throw this.#error('conf-line', line, found + WANT_LINE);
+  /** Adds a warning about the file. */
+  warn(id: string, problem: string, remedy: string): void {
+    const count = (this.#warningCounts.get(id) ?? 0) + 1;
+    this.#warningCounts.set(id, count);
+    if (count > MOST_WARNINGS) return;
+    const last = count === MOST_WARNINGS ? ' (further warnings of this kind are not shown)' : '';
+    this.warnings.push({ id, message: `Config ${quote(this.path)}: ${problem}${last}`, remedy });
+  }
+
+  /** The last of two lines with the same key counts, as in Samba's helper. */
+  #set(entry: Entry, key: Key<unknown>): void {
+    const earlier = this.#entries.get(entry.name);
+    this.#entries.set(entry.name, entry);
+    if (earlier === undefined) return;
+    const where = `${entry.name} is set in lines ${earlier.line} and ${entry.line}`;
+    // Somebody who searches the file for one spelling does not find the other.
+    const isRespelled =
+      earlier.spelling !== entry.spelling && plain(earlier.spelling) === plain(entry.spelling);
+    const meaningOf = ({ value }: Entry): string => JSON.stringify([key.read(value) ?? { value }]);
+    const mustAgree = key.tells !== undefined || isRespelled;
+    if (mustAgree && earlier.value !== entry.value && meaningOf(earlier) !== meaningOf(entry)) {
+      const message = `${where} to different values`;
+      throw this.#error(earlier.line, { id: 'conf-twice', message, remedy: 'remove one of the lines' });
     }
-    if (value === undefined)
-      throw this.#error('conf-quotes', line, `the quotes of ${key} are not a pair, want "value" or 'value'`);
-    return { key: key === 'lock_refresh' ? 'refresh' : key, value, line };
+    this.warn('warn-twice', `${where}, and the last value is used`, `remove line ${earlier.line}`);
+  }
+
+  /**
+   * Templates write `username =` for "none". But an empty value never selects a default value, the default etcd or the
+   * default name: the template may have lost a variable on one node.
+   */
+  #isUnset(name: string, key: Key<unknown>): boolean {
+    const value = this.#entries.get(name)?.value;
+    if (value === undefined) return false;
+    if (key.none?.test(value) === true) return true;
+    if (value !== '') return false;
+    if (key.excludes?.some((other) => this.#entries.get(other)?.value) === true) return true;
+    return key.standard === undefined && key.tells === undefined;
   }
 
   #check(entry: Entry): void {
-    const { key: name, value, line } = entry;
+    const { name, value, line, isQuoted } = entry;
     const key = ALL_KEYS.get(name);
-    const last = this.#entries.get(name);
-    if (key === undefined) this.#checkUnknown(entry);
-    else if (last !== undefined && last !== entry) {
-      const where = `${name} is set in lines ${line} and ${last.line}`;
-      if (key.tells !== undefined && value !== last.value)
-        throw this.#error('conf-twice', line, `${where} to two values, want one of them`);
-      this.warn('warn-twice', `${where}, and the last value is used; remove the other line`);
-    } else if (key.read(value) === undefined) throw this.refuse(name, key.want, key.refusal?.(value));
-    const other = key?.excludes?.find((one) => this.#entries.has(one));
-    if (other !== undefined) throw this.refuse(name, `either ${name} or ${other}, not both`, 'conf-one-of');
-    if (key?.needs?.some((one) => this.#entries.has(one)) === false)
-      throw this.refuse(name, `${key.needs.join(' or ')} as well`, 'conf-partner');
+    if (key === undefined) return;
+    if (key.read(value) === undefined) {
+      const remedy = mayHoldSecret(entry) ? undefined : correctionOf(entry, key, resolve(dirname(this.path)));
+      throw this.refuse(name, key.want, key.refusal?.(value) ?? 'conf-refused', remedy);
+    }
+    const other = key.excludes?.find((one) => this.#entries.has(one));
+    if (other !== undefined)
+      throw this.refuse(
+        name,
+        `either ${name} or ${other}, not both`,
+        'conf-one-of',
+        'remove one of the lines',
+      );
+    if (key.needs?.some((one) => this.#entries.has(one)) === false) {
+      const remedy = `set it (in quotes if it starts with "#"), or remove ${name}`;
+      throw this.refuse(name, `${key.needs.join(' or ')} as well`, 'conf-partner', remedy);
+    }
+    // Clusters may be running with such a name, so it is not refused.
+    const mark = key.tells === 'lock' && !isQuoted ? /[#;=]/.exec(value)?.[0] : undefined;
+    if (mark !== undefined)
+      this.warn(
+        'warn-name',
+        `line ${line}: the "${mark}" in ${name} and what follows it are part of the lock's name`,
+        'put the value in quotes if it is right, or else correct it with CTDB stopped on all nodes',
+      );
   }
 
   /**
    * An unknown key is ignored with a warning, unless it may say which lock this is: if only one of two nodes ignored it, the
    * nodes would use two locks.
    */
-  #checkUnknown({ key, value, line }: Entry): void {
-    const meant = key.startsWith('grpc') ? undefined : meantKey(key);
+  #checkUnknown({ name, value, line }: Entry, followsPassword: boolean): void {
+    const meant = name.startsWith('grpc') ? undefined : meantKey(name);
     const tells = ALL_KEYS.get(meant ?? '')?.tells;
-    if (meant !== undefined && tells !== undefined) {
-      const want = OWN_NAME.test(key) ? 'no such line: it names a node or a member, not the lock' : meant;
-      const problem = `unknown key ${quote(key)} could select another ${tells}, want ${want}`;
-      throw this.#error('conf-key', line, problem);
+    // It may be a password in base64, or one that was wrapped to the next line.
+    const unknown = followsPassword || /^=?$/.test(value) ? 'unknown key' : `unknown key "${name}"`;
+    const isOwnName = OWN_NAME.test(name);
+    const remedy = meant === undefined || isOwnName ? 'remove this line' : `write ${meant}`;
+    if (tells !== undefined) {
+      const why = isOwnName ? 'names a node or a member, not the lock' : `could select another ${tells}`;
+      throw this.#error(line, { id: 'conf-key', message: `${unknown} ${why}`, remedy });
     }
-    const hint = meant === undefined ? '' : `, did you mean ${meant}`;
-    const shown = /^=?$/.test(value) ? '' : ` ${quote(key)}`; // without a value it may be a password in base64
-    this.warn('warn-key', `line ${line}: unknown key${shown} is ignored${hint}`);
+    this.warn('warn-key', `line ${line}: ${unknown} is ignored`, remedy);
   }
 
-  /** Adds a warning about the file. */
-  warn(id: string, text: string): void {
-    this.warnings.push({ id, text: `Config ${quote(this.path)}: ${text}` });
-  }
-
-  #error(id: string, line: number, problem: string): ConfigError {
-    return new ConfigError(id, `Cannot read config ${quote(this.path)}: line ${line}: ${problem}`);
+  #error(line: number, { id, message, remedy }: Diagnostic): ConfigError {
+    return new ConfigError(id, `Cannot read config ${quote(this.path)}: line ${line}: ${message}`, remedy);
   }
 }

@@ -1,8 +1,8 @@
 /**
  * The keys of the configuration file: how the text of each is read, what it takes, and its default. What each key does is
- * said where the documents are made (packaging/release/key-texts.ts).
+ * said where the documents are made (packaging/release/key-texts.ts). A new key needs an entry in each of the two.
  */
-import { addressesOf, addressOf, hostOf } from './endpoints.ts';
+import { addressesOf, hostOf } from './endpoints.ts';
 
 export interface Key<T> {
   /** Returns undefined for a text that is refused. Pure, never throws. */
@@ -11,6 +11,12 @@ export interface Key<T> {
   readonly want: string;
   /** The default as it would be written. Without one, leaving the key out has a meaning of its own. */
   readonly standard?: string;
+  /** The field of `Config` that gets the value. Without one, loader.ts combines the value with those of other keys. */
+  readonly field?: string;
+  /** Texts that mean the same as leaving the key out. */
+  readonly none?: RegExp;
+  /** The value can be any text, so a `=` in it is no sign of a mistake. */
+  readonly isFreeText?: boolean;
   /** What the key says about the identity of the lock: which etcd stores it, or which lock of that etcd it is. */
   readonly tells?: 'etcd' | 'lock';
   /** Keys that say the same in another way. Two nodes could understand a file with both in two ways. */
@@ -21,11 +27,12 @@ export interface Key<T> {
   readonly refusal?: (text: string) => string;
 }
 
-const anyText = (text: string): string | undefined => text || undefined;
+const TEXT = { isFreeText: true, read: (text: string) => text };
 
 // A relative path would name two files: CTDB starts the helper in `/`, and an administrator elsewhere.
 const FILE = {
   want: 'the absolute path of a file',
+  isFreeText: true,
   read: (text: string) => (text.startsWith('/') ? text : undefined),
 };
 
@@ -37,20 +44,37 @@ const flag = (standard: 'yes' | 'no') => ({
     /^(yes|true|on|1)$/i.test(text) ? true : /^(no|false|off|0)$/i.test(text) ? false : undefined,
 });
 
-/** @param unit how many of the result are one of the text: 1,000 for seconds that become milliseconds */
-const number = (want: string, pattern: RegExp, smallest: number, largest: number, unit = 1) => ({
-  want: `${want} from ${smallest} to ${largest}`,
+const whole = (smallest: number, largest: number) => ({
+  want: `a whole number from ${smallest} to ${largest}`,
   read: (text: string) => {
-    const value = pattern.test(text) ? Number(text) : NaN;
-    return value >= smallest && value <= largest ? Math.round(value * unit) : undefined;
+    const value = /^\+?[0-9]{1,15}$/.test(text) ? Number(text) : NaN;
+    return value >= smallest && value <= largest ? value : undefined;
   },
 });
 
-const WHOLE = /^\+?[0-9]{1,15}$/;
-const DECIMAL = /^\+?([0-9]{1,15}(\.[0-9]{0,9})?|\.[0-9]{1,9})$/;
+const DURATION = /^\+?([0-9]{1,15}(?:\.[0-9]{0,9})?|\.[0-9]{1,9})\s?(?:s|secs?|seconds?|(ms)|(m|min))?$/i;
 
-const whole = (smallest: number, largest: number) => number('a whole number', WHOLE, smallest, largest);
-const seconds = (smallest: number, largest: number) => number('seconds', DECIMAL, smallest, largest, 1_000);
+/** A time in seconds, or with a unit as etcd and systemd write it. The result is in milliseconds. */
+const seconds = (smallest: number, largest: number, kind: 'seconds' | 'whole seconds' = 'seconds') => ({
+  want: `${kind} from ${smallest} to ${largest}`,
+  read: (text: string) => {
+    const [, digits, milliseconds, minutes] = DURATION.exec(text) ?? [];
+    const value =
+      (Number(digits) * (minutes === undefined ? 1 : 60)) / (milliseconds === undefined ? 1 : 1_000);
+    if (kind === 'whole seconds' && !Number.isInteger(value)) return undefined;
+    return value >= smallest && value <= largest ? Math.round(value * 1_000) : undefined;
+  },
+});
+
+// For python-etcd, 0 means no timeout. The one that follows from `lock_ttl` always applies.
+const TIMEOUT = { ...seconds(0.1, 3_600), none: /^0(\.0*)?\s?(m?s)?$/i };
+
+const HOSTS = {
+  want: 'a list of host, host:port, [IPv6]:port or [fe80::1%eth0]:port',
+  tells: 'etcd',
+  refusal: () => 'conf-host',
+  read: addressesOf,
+} as const;
 
 // etcd allows any bytes in a key. A character that is invisible, or that looks like another, could make two nodes use two
 // locks. So the names are printable ASCII.
@@ -65,7 +89,7 @@ const directory = (standard: string) => ({
   refusal: nameRefusal(/[^!-~]/),
   read: (text: string) => {
     if (!/^[!-~]{1,1024}$/.test(text)) return undefined;
-    const names = text.replace(/^\/+|\/+$/g, '');
+    const names = text.replace(/^\/+|(?<!\/)\/+$/g, '');
     const isRooted = standard.startsWith('/');
     if (names === '' || names.includes('//') || (isRooted && !text.startsWith('/'))) return undefined;
     return isRooted ? `/${names}` : names;
@@ -86,21 +110,9 @@ const SERVICE = /^_etcd[a-z0-9-]*\._(tcp|udp)\../i;
 const MEANINGLESS = { want: 'anything', read: (text: string) => text };
 
 export const KEYS = {
-  hosts: {
-    want: 'hosts separated by commas or spaces, each as host, host:port, [IPv6 address]:port or [fe80::1%eth0]:port',
-    tells: 'etcd',
-    refusal: () => 'conf-host',
-    read: addressesOf,
-  },
-  host: {
-    want: 'one host, as host, host:port, [IPv6 address]:port or [fe80::1%eth0]:port',
-    standard: '127.0.0.1',
-    tells: 'etcd',
-    excludes: ['hosts', 'srv_domain'],
-    refusal: () => 'conf-host',
-    read: addressOf,
-  },
-  port: { ...whole(1, 65_535), standard: '2379', tells: 'etcd', excludes: ['srv_domain'] },
+  hosts: { ...HOSTS, excludes: ['host', 'srv_domain'] },
+  host: { ...HOSTS, standard: '127.0.0.1', excludes: ['hosts', 'srv_domain'] },
+  port: { ...whole(1, 65_535), standard: '2379', tells: 'etcd' },
   protocol: {
     want: 'http or https',
     standard: 'http',
@@ -109,40 +121,50 @@ export const KEYS = {
   srv_domain: {
     want: 'a domain name, without _etcd-client._tcp in front',
     tells: 'etcd',
-    excludes: ['hosts'],
+    field: 'srvDomain',
+    excludes: ['hosts', 'host'],
     refusal: (text: string) => (SERVICE.test(text) ? 'conf-srv' : 'conf-refused'),
     read: (text: string) => (SERVICE.test(text) ? undefined : hostOf(text)),
   },
-  allow_reconnect: flag('yes'),
+  allow_reconnect: { ...flag('yes'), field: 'useOtherMembers' },
   // With the feature `LeaseCheckpoint`, etcd stores every 5 minutes how much of each longer lease is left. A new raft leader
   // counts from that value, so a lease of more than 300 s could end before the deadline of its holder.
-  lock_ttl: { ...number('whole seconds', WHOLE, 2, 300, 1_000), standard: '9' },
+  lock_ttl: { ...seconds(2, 300, 'whole seconds'), standard: '9', field: 'ttlMs' },
   refresh: seconds(0.1, 3_600),
   locks_dir: directory('_ctdb'),
   lock_prefix: directory('/_locks'),
   netbios_name: {
     want: 'at most 255 printable ASCII characters without space and /',
     tells: 'lock',
+    field: 'netbiosName',
     refusal: nameRefusal(/[^!-.0-~]/),
     read: (text: string) => (/^[!-.0-~]{1,255}$/.test(text) ? text.toUpperCase() : undefined),
   },
-  watchdog: flag('yes'),
-  fence: flag('yes'),
+  watchdog: { ...flag('yes'), field: 'watchdog' },
+  fence: { ...flag('yes'), field: 'fence' },
   ca_cert: FILE,
   cert: FILE,
   key: { ...FILE, needs: ['cert'] },
   key_password_file: { ...FILE, needs: ['key', 'cert'] },
   server_name: { want: 'a host name or an address', read: hostOf },
   insecure_skip_verify: flag('no'),
-  username: { want: 'a user name', read: anyText, needs: ['password', 'password_file'] },
-  password: { want: 'a password', read: anyText, needs: ['username'] },
+  username: { ...TEXT, want: 'a user name', needs: ['password', 'password_file'] },
+  password: { ...TEXT, want: 'a password', needs: ['username'] },
   password_file: { ...FILE, needs: ['username'], excludes: ['password'] },
-  read_timeout: seconds(0.1, 3_600),
-  dial_timeout: seconds(0.1, 3_600),
+  read_timeout: { ...TIMEOUT, field: 'readTimeoutMs' },
+  dial_timeout: { ...TIMEOUT, field: 'dialTimeoutMs' },
   expected_cluster_id: {
     want: 'a cluster ID from 1 to 2^64-1, in hex with 0x or a letter in it, or decimal',
     tells: 'etcd',
+    none: /^$/,
     read: readClusterId,
+  },
+  // Only `check` uses the list, so a mistake in it must not keep the helper from the lock.
+  accept_warnings: {
+    want: 'a list of message identifiers',
+    standard: '',
+    field: 'acceptWarnings',
+    read: (text: string): readonly string[] => text.toLowerCase().match(/[\w-]+/g) ?? [],
   },
   version_prefix: MEANINGLESS,
   allow_redirect: MEANINGLESS,
@@ -151,6 +173,16 @@ export const KEYS = {
 } as const satisfies Readonly<Record<string, Key<unknown>>>;
 
 export type KeyName = keyof typeof KEYS;
+
+/** The value of a key. One without a default can be undefined. */
+export type ValueOf<Name extends KeyName> =
+  | NonNullable<ReturnType<(typeof KEYS)[Name]['read']>>
+  | ((typeof KEYS)[Name] extends { readonly standard: string } ? never : undefined);
+
+type FieldOf<Entry> = Entry extends { readonly field: infer Field extends string } ? Field : never;
+
+/** The part of `Config` that comes straight from the table. */
+export type Fields = { readonly [Name in KeyName as FieldOf<(typeof KEYS)[Name]>]: ValueOf<Name> };
 
 // The characters that a header value of HTTP/2 may have. Any other makes each call fail.
 const HEADER = {
@@ -184,3 +216,7 @@ export const CHANNEL_OPTIONS: Readonly<Record<string, Key<string | number>>> = {
   'grpc.default_authority': HEADER,
   ...Object.fromEntries(OURS.split(' ').map((name) => [name, REFUSED])),
 };
+
+export const ALL_KEYS: ReadonlyMap<string, Key<unknown>> = new Map(
+  Object.entries({ ...KEYS, ...CHANNEL_OPTIONS }),
+);

@@ -2,13 +2,15 @@
  * Makes the `Config` of a file. It is complete, and its values do not contradict each other. Nothing is tried: a certificate
  * or a password can still be wrong. The command `check` tries them.
  */
+import type { Diagnostic } from '../base/diagnostic.ts';
 import { ConfigError } from '../base/errors.ts';
-import type { Notice } from '../base/log.ts';
 import { quote } from '../base/quote.ts';
 import { type FileContent, FileError, readFileInTime } from '../base/read-file.ts';
-import type { Config, Endpoint, Identity } from './config.ts';
+import type { Config, Endpoint } from './config.ts';
 import { endpointsOf } from './endpoints.ts';
 import { ConfigFile } from './file.ts';
+import { identityIn } from './identity.ts';
+import { type KeyName, KEYS } from './keys.ts';
 import { LARGEST_NAMED_FILE } from './text-file.ts';
 import { defaultRefreshMs, longestRefreshMs } from './timing.ts';
 
@@ -21,7 +23,9 @@ export interface ConfigChoice extends Pick<Config, 'verbosity' | 'given'> {
 /** A checked configuration, and the warnings about it, one line each. */
 export interface LoadedConfig {
   readonly config: Config;
-  readonly warnings: readonly Notice[];
+  readonly warnings: readonly Diagnostic[];
+  /** For `check`: lines that have no effect, or another one than a reader may think. */
+  readonly notes: readonly Diagnostic[];
 }
 
 // In bytes. A file with every key and a comment for each has 8 KiB.
@@ -48,10 +52,22 @@ export async function loadConfig(choice: ConfigChoice, env: Environment): Promis
   const file = new ConfigFile(path, source?.bytes ?? Buffer.alloc(0));
   const config = makeConfig(file, choice);
   await checkNamedFiles(file, source);
-  return { config: source === undefined ? { ...config, file: undefined } : config, warnings: file.warnings };
+  return {
+    config: source === undefined ? { ...config, file: undefined } : config,
+    warnings: file.warnings,
+    notes: notesAbout(file, config),
+  };
 }
 
-const IDS = { absent: 'conf-missing', forbidden: 'conf-permission', hung: 'conf-hung', kind: 'conf-kind' };
+const UNREADABLE = {
+  absent: { id: 'conf-missing', remedy: 'create it, or correct the path' },
+  forbidden: {
+    id: 'conf-permission',
+    remedy: 'run as root, and if that fails too, look for SELinux denials',
+  },
+  hung: { id: 'conf-hung', remedy: 'mount it again, or use a local disk' },
+  kind: { id: 'conf-kind', remedy: 'replace it, or correct the path' },
+};
 
 /** Undefined when there is no file. One that the command line names must exist. */
 async function readSource(path: string, isNamed: boolean): Promise<FileContent | undefined> {
@@ -60,34 +76,32 @@ async function readSource(path: string, isNamed: boolean): Promise<FileContent |
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
     if (error.why === 'absent' && !isNamed) return undefined;
-    throw new ConfigError(IDS[error.why], `Cannot read config ${quote(path)}: ${error.message}`);
+    const { id, remedy } = UNREADABLE[error.why];
+    throw new ConfigError(id, `Cannot read config ${quote(path)}: ${error.message}`, remedy);
   }
 }
 
 /** Checks the values against each other. Reads no file. */
 export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configFile'>): Config {
   const { verbosity, given } = choice;
-  checkIdentity(file, given);
   const endpoints = endpointsIn(file);
   const tlsKey = TLS_KEYS.find((key) => file.has(key));
   if (tlsKey !== undefined && endpoints.length > 0 && endpoints.every(({ secure }) => !secure))
-    throw file.refuse(tlsKey, 'protocol = https as well, because no host uses TLS', 'conf-tls');
-  const ttlMs = file.get('lock_ttl');
+    throw file.refuse(
+      tlsKey,
+      'a host that uses TLS',
+      'conf-tls',
+      'write "protocol = https", and no http:// before the hosts',
+    );
   const username = file.get('username');
   const config: Config = {
+    ...file.fields(),
+    ...identityIn(file, given),
     file: file.path,
     verbosity,
     endpoints,
-    srvDomain: file.get('srv_domain'),
     tlsWantedBy: file.get('protocol') === 'https' ? 'protocol = https' : tlsKey,
-    useOtherMembers: file.get('allow_reconnect'),
-    ttlMs,
-    refreshMs: refreshMsIn(file, ttlMs),
-    lockPrefix: file.get('lock_prefix'),
-    locksDir: file.get('locks_dir'),
-    netbiosName: file.get('netbios_name'),
-    watchdog: file.get('watchdog'),
-    fence: file.get('fence'),
+    refreshMs: refreshMsIn(file),
     tls: {
       caFile: file.get('ca_cert'),
       certFile: file.get('cert'),
@@ -100,52 +114,59 @@ export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configF
       username === undefined
         ? undefined
         : { username, password: file.get('password'), passwordFile: file.get('password_file') },
-    readTimeoutMs: file.get('read_timeout'),
-    dialTimeoutMs: file.get('dial_timeout'),
-    expectedClusterId: file.get('expected_cluster_id') ?? given.clusterId,
-    given,
     grpcOptions: file.channelOptions(),
   };
   // The default is the local host, which is another etcd on each node.
   if (!(['hosts', 'host', 'port', 'srv_domain'] as const).some((key) => file.has(key)))
     file.warn(
       'warn-no-etcd',
-      'no hosts, so the helper asks 127.0.0.1:2379 on this node; set hosts, the same on all nodes',
+      'no hosts, so the helper uses 127.0.0.1:2379 on this node',
+      'set hosts, the same on all nodes',
     );
   if (config.tls.insecureSkipVerify)
     file.warn(
       'warn-verify',
-      'insecure_skip_verify is on, so anyone on the network can pose as etcd; set ca_cert instead',
+      'insecure_skip_verify is on, so anyone on the network can impersonate etcd',
+      'set ca_cert instead',
     );
   return config;
 }
 
-/** @throws {ConfigError} when the lock string and the file name different locks, because neither can be preferred */
-function checkIdentity(file: ConfigFile, { name, clusterId }: Identity): void {
-  for (const [key, given, option] of [
-    ['netbios_name', name, '--name'],
-    ['expected_cluster_id', clusterId, '--cluster-id'],
-  ] as const)
-    if (given !== undefined && given !== (file.get(key) ?? given))
-      throw file.refuse(key, `what ${option} in the lock string says`, 'conf-identity');
+function notesAbout(file: ConfigFile, { endpoints }: Config): Diagnostic[] {
+  const notes = (Object.keys(KEYS) as KeyName[])
+    .filter((name) => KEYS[name].want === 'anything' && file.has(name))
+    .map((name) => `${name} has no effect with etcd v3`);
+  if (file.has('port') && file.has('srv_domain'))
+    notes.push('port has no effect: the SRV records name the ports');
+  const plain = endpoints.filter(({ secure }) => !secure).map(({ host, port }) => `${host}:${port}`);
+  if (plain.length > 0 && plain.length < endpoints.length)
+    notes.push(`not encrypted, unlike the other hosts: ${plain.join(', ')}`);
+  return notes.map((note) => ({ id: 'info-key', message: `Config ${quote(file.path)}: ${note}` }));
 }
 
 /** The members that the file names; none when SRV records name them. */
 function endpointsIn(file: ConfigFile): Endpoint[] {
   if (file.has('srv_domain')) return [];
   return endpointsOf(
-    file.get('hosts') ?? [file.get('host')],
+    file.get('hosts') ?? file.get('host'),
     file.get('protocol') === 'https',
     file.get('port'),
   );
 }
 
-function refreshMsIn(file: ConfigFile, ttlMs: number): number {
+/** Samba's helper takes any refresh. Renewing more often than the file asks is always safe. */
+function refreshMsIn(file: ConfigFile): number {
+  const ttlMs = file.get('lock_ttl');
   const refreshMs = file.get('refresh') ?? defaultRefreshMs(ttlMs);
   const longestMs = longestRefreshMs(ttlMs);
   if (refreshMs <= longestMs) return refreshMs;
-  const longest = Math.floor(longestMs / 10) / 100;
-  throw file.refuse('refresh', `at most ${longest} s with a lock_ttl of ${ttlMs / 1_000} s`, 'conf-refresh');
+  const loweredMs = Math.floor(longestMs / 10) * 10;
+  file.warn(
+    'conf-refresh',
+    `a refresh of ${refreshMs / 1_000} s is too slow for a lock_ttl of ${ttlMs / 1_000} s, so ${loweredMs / 1_000} s is used`,
+    'remove the line, or raise lock_ttl',
+  );
+  return loweredMs;
 }
 
 /**
@@ -158,8 +179,14 @@ async function checkNamedFiles(file: ConfigFile, source: FileContent | undefined
     if (path === undefined) return [];
     const content = await readFileInTime(path, LARGEST_NAMED_FILE).catch((error: unknown) => {
       if (!(error instanceof FileError)) throw error;
-      const id = error.why === 'hung' || error.why === 'forbidden' ? IDS[error.why] : 'conf-file';
-      throw file.refuse(key, `a file that can be read, but ${error.message}`, id);
+      const { id, remedy } = UNREADABLE[error.why];
+      const isWrongPath = error.why === 'absent' || error.why === 'kind';
+      throw file.refuse(
+        key,
+        `a file that can be read, but ${error.message}`,
+        isWrongPath ? 'conf-file' : id,
+        remedy,
+      );
     });
     // A certificate file holds a secret only when it also holds the private key.
     const isSecret = key !== 'ca_cert' && (key !== 'cert' || !file.has('key'));
@@ -168,7 +195,11 @@ async function checkNamedFiles(file: ConfigFile, source: FileContent | undefined
   const open = source !== undefined && file.has('password') && isOpen(source) ? [file.path] : [];
   const named = await Promise.all(FILE_KEYS.map(check));
   for (const path of new Set([...open, ...named.flat()]))
-    file.warn('warn-secret', `other users can read a secret; run chmod 600 ${quote(path)}`);
+    file.warn(
+      'warn-secret',
+      `other users can read the secret in ${quote(path)}`,
+      `run chmod 600 ${quote(path)}`,
+    );
 }
 
 /** True when users other than the owner and the group root may read the file. */

@@ -15,7 +15,7 @@ const ASK_TESTPARM =
 
 function nameless(id: string, problem: string): SetupError {
   const remedy = 'set netbios_name in the configuration, the same on all nodes';
-  return new SetupError(id, `Cannot name the lock: ${problem}; ${remedy}`);
+  return new SetupError(id, `Cannot name the lock: ${problem}`, remedy);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { nearest, plain } from '../base/nearest.ts';
+import { nearestAmong, plain } from '../base/nearest.ts';
 import { type KeyName, KEYS } from './keys.ts';
 
 /** Names that other programs, or administrators from memory, use for these keys. */
@@ -35,17 +35,25 @@ const TELLING: readonly (readonly [RegExp, KeyName])[] = [
 // In letters. In a shorter word, one wrong letter matches too many other words.
 const SHORTEST_MISSPELLED = 6;
 
-/** The known key that an unknown one was most likely meant to be; undefined when none is near. */
-export function meantKey(word: string): KeyName | undefined {
+function makeIndex() {
   const names = Object.keys(KEYS) as KeyName[];
   const keyOf = new Map(names.map((name) => [plain(name), name]));
   const known = [...keyOf.keys()];
   for (const name of names)
     for (const synonym of SYNONYMS[name]?.split(' ') ?? []) keyOf.set(plain(synonym), name);
+  const long = [...keyOf.keys()].filter((one) => one.length >= SHORTEST_MISSPELLED);
+  return { keyOf, nearest: nearestAmong([...new Set([...known, ...long])]) };
+}
+
+// Made for the first unknown key. Most files have none.
+let index: ReturnType<typeof makeIndex> | undefined;
+
+/** The known key that an unknown one was most likely meant to be; undefined when none is near. */
+export function meantKey(word: string): KeyName | undefined {
+  const { keyOf, nearest } = (index ??= makeIndex());
   const wanted = plain(word);
   const exact = keyOf.get(wanted) ?? keyOf.get(wanted.replace(/^(etcd|ctdb)(?=.)/, ''));
   if (exact !== undefined) return exact;
-  const long = [...keyOf.keys()].filter((one) => one.length >= SHORTEST_MISSPELLED);
-  const near = nearest(wanted, [...known, ...long]);
+  const near = nearest(wanted);
   return near === undefined ? TELLING.find(([part]) => part.test(wanted))?.[1] : keyOf.get(near);
 }

@@ -32,6 +32,7 @@ const EMPTY = {
   dialTimeoutMs: undefined,
   expectedClusterId: undefined,
   grpcOptions: {},
+  acceptWarnings: [],
 };
 
 function filesOf({ keys, text, texts = [text], latin1, utf16le, utf16be }) {
@@ -74,7 +75,7 @@ test('each file of the corpus has the same result as in release 1.0.0, or the on
         assert.deepEqual(said, want);
         return [];
       } catch {
-        return [`${line}\n  ${file.toString()}\n  is now ${JSON.stringify(said)}`];
+        return [`${JSON.stringify(file.toString())} is now ${JSON.stringify(said)}`];
       }
     });
   });

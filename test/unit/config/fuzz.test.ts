@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { diagnosticLine } from '../../../src/base/diagnostic.ts';
 import { ConfigError } from '../../../src/base/errors.ts';
 import { CHANNEL_OPTIONS, KEYS } from '../../../src/config/keys.ts';
 import { timingOf } from '../../../src/config/timing.ts';
@@ -8,9 +9,6 @@ import { CONFIG_NAME, configOf } from '../../support/config-text.ts';
 import { values } from '../../support/properties.ts';
 
 const TEXTS = 30_000;
-
-/** Longer than any input here can reasonably take; a regular expression that explodes takes minutes. */
-const LONGEST_PARSE_MS = 2_000;
 
 // What no message may repeat. It is made of letters that no key, word or number of the program has in that order.
 const SECRET = 'xQzSecretzQx';
@@ -57,7 +55,6 @@ const text = fc
 
 /** Reads a file to its only two ends: a sound `Config`, or one error with file and line. */
 function readToItsEnd(content, secret) {
-  const startedAtMs = performance.now();
   let said;
   let end = 'config';
   try {
@@ -66,11 +63,14 @@ function readToItsEnd(content, secret) {
     assert.ok(refreshMs + 2 * attemptMs <= ttlMs - marginMs(ttlMs) + 1e-6);
     assert.ok(config.endpoints.length > 0 || config.srvDomain !== undefined);
     assert.match(`${config.lockPrefix}/${config.locksDir}/`, /^(\/[!-.0-~]+)+\/$/);
-    said = warnings.map((warning) => warning.text);
+    said = warnings.map(diagnosticLine);
+    // Other messages show names, paths and hosts.
+    const visible = JSON.stringify({ ...config, login: undefined });
+    assert.ok(secret === undefined || !visible.toLowerCase().includes(secret.toLowerCase()), visible);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     assert.match(error.message, /^Cannot read config "\/etc\/ctdb\/etcd": line [1-9][0-9]*: /);
-    said = [error.message];
+    said = [diagnosticLine(error)];
     end = 'error';
   }
   for (const message of said) {
@@ -80,7 +80,6 @@ function readToItsEnd(content, secret) {
     assert.doesNotMatch(message, /[\u0000-\u001f\u007f-\u009f]/);
     assert.ok(Buffer.byteLength(message) < 1_000, message);
   }
-  assert.ok(performance.now() - startedAtMs < LONGEST_PARSE_MS);
   return end;
 }
 
@@ -111,11 +110,72 @@ test(`each of ${TEXTS} files with a damaged byte ends as a sound config or as on
   );
 });
 
-test('every key takes a very long text without a crash and in no time', () => {
-  for (const unit of [...'/ #",.:0a-[@\u{1f512}', 'a/', 'a.', ' #', '://']) {
-    const long = `a${unit.repeat(Math.floor(60_000 / unit.length))}a`;
-    for (const name of Object.keys(KEYS)) readToItsEnd(`${name} = ${long}`);
-    readToItsEnd(long);
-    readToItsEnd(`${long} = 1`);
+test('no message shows the password of a file that has lost line ends', () => {
+  const password = fc
+    .tuple(
+      fc.constantFrom(
+        'password',
+        'PASSWORD',
+        'Pass Word',
+        'etcd_password',
+        'passwd',
+        '#password',
+        ';password',
+      ),
+      fc.constantFrom('=', ' = ', '\t=\t'),
+      fc.constantFrom(SECRET, `"${SECRET}"`, `'${SECRET}`, `/${SECRET}==`, `a b ${SECRET}`),
+    )
+    .map((parts) => parts.join(''));
+  const other = fc.constantFrom(
+    ...FITTING.split(/[|\n]/),
+    'locks_dir=d',
+    'netbios_name=N',
+    'hosts = "a"',
+    'cert =',
+  );
+  const ended = fc.tuple(
+    fc.oneof(other, password),
+    fc.constantFrom('\n', '\n', '', ' ', '\\n', ';', ', ', '\u2028'),
+  );
+  fc.assert(
+    fc.property(fc.array(ended, { maxLength: 5 }), (lines) => {
+      readToItsEnd(lines.flat().join(''), SECRET);
+    }),
+    values(10_000),
+  );
+});
+
+test('no message shows a secret that stands where none belongs', () => {
+  for (const content of [
+    `password =\n${SECRET}=1`,
+    `${SECRET}="`,
+    `hosts = a:2379password ${SECRET}`,
+    `hosts = "a:2379password = ${SECRET}"`,
+    `port = 1token = ${SECRET}`,
+    `cert = -----BEGIN PRIVATE KEY-----${SECRET}`,
+  ])
+    readToItsEnd(content, SECRET);
+});
+
+test('a file of the largest size takes less than a second of processor time, whatever it holds', () => {
+  const fill = (unit) => unit.repeat(Math.floor(65_000 / Buffer.byteLength(unit)));
+  const lines = (count, lineOf) => Array.from({ length: count }, (_, nth) => lineOf(nth)).join('\n');
+  const files = [
+    lines(2_300, (nth) => `some_unknown_option${nth} = 1`),
+    lines(2_300, (nth) => `verify_skip_insecure${nth}=1`),
+    lines(60, (nth) => `locks_dir = a${'/'.repeat(1_000)}a${nth}`),
+    `lock_ttl = ${fill('9').slice(32_000)}\n${lines(2_500, () => 'lock_ttl=9')}`,
+    `hosts = ${String.fromCharCode(...Array.from({ length: 20_000 }, (_, nth) => 0x4e00 + nth))}`,
+  ];
+  for (const unit of [...'/ #",.:0a-[@=;%\n\u{1f512}', 'a/', 'a.', ' #', '://', 'key=']) {
+    const long = `${fill(unit)}a`;
+    files.push(long, `a${long} = 1`, ...Object.keys(KEYS).map((name) => `${name} = a${long}`));
+    files.push(...['[', '"', 'https://', '('].map((start) => `hosts = ${start}${long}`));
+  }
+  for (const content of files) {
+    const before = process.threadCpuUsage();
+    readToItsEnd(content);
+    const usedMs = process.threadCpuUsage(before).user / 1_000;
+    assert.ok(usedMs < 1_000, `${usedMs} ms for ${content.slice(0, 40)}`);
   }
 });

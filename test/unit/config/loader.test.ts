@@ -4,7 +4,6 @@ import { chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from '
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ConfigError } from '../../../src/base/errors.ts';
-import { explainRefusal } from '../../../src/commands/check/config-advice.ts';
 import { configPathOf, loadConfig } from '../../../src/config/loader.ts';
 import { configErrorOf, configOf, NO_IDENTITY } from '../../support/config-text.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
@@ -68,7 +67,6 @@ test('an error names the file, the line, the key and the value, with invisible c
     ['port = 1\nlock_ttl = soon', 2, /lock_ttl.*"soon"/],
     ['# comment\nhosts 127.0.0.1\n', 2, /want "key = value"/],
     ['lock_ttl = 0\n', 1, /lock_ttl.*0/],
-    ['lock_ttl = 5\nrefresh = 5\n', 2, /refresh.*5/],
     ['port = 65536\n', 1, /port.*65536/],
     ['hosts = 127.0.0.1,,127.0.0.2:x\n', 1, /hosts/],
     ['protocol = gopher\n', 1, /protocol.*gopher/],
@@ -79,15 +77,14 @@ test('an error names the file, the line, the key and the value, with invisible c
   assert.match(messageOf('netbios_name = FILES\u200b'), /"FILES\\u200b"/);
   assert.match(messageOf('netbios_name = FIL\u0415S'), /"FIL\\u0415S"/);
   assert.match(messageOf('hosts\u00a0x = a'), /\\u00a0/);
-  assert.match(messageOf('servers = a'), /want hosts$/);
+  assert.match(configErrorOf('servers = a').remedy, /\bhosts$/);
 });
 
 test("a member's or a node's name is not proposed as the name of the lock", () => {
   for (const key of ['ETCD_NAME', 'name', 'NAME']) {
     const error = configErrorOf(`${key} = node1`);
     assert.equal(error.id, 'conf-key');
-    assert.doesNotMatch(explainRefusal(error).join(), /netbios_name/);
-    assert.equal(explainRefusal(error)[1], 'remove this line');
+    assert.doesNotMatch(error.message + error.remedy, /netbios_name/);
   }
 });
 
@@ -113,8 +110,15 @@ test('key, key password and password files are secrets, and a certificate is one
     write('all', `${tls}key = ${key}\nkey_password_file = ${keyPassword}\n${login}`),
   );
   assert.deepEqual(
-    warnings.map(({ text }) => /chmod 600 "([^"]*)"/.exec(text)?.[1]),
+    warnings.map(({ remedy }) => /chmod 600 "([^"]*)"/.exec(remedy)?.[1]),
     [key, keyPassword, password],
   );
   assert.deepEqual(await warningsOf(write('both', tls)), ['warn-secret']);
+});
+
+test('a key without an effect is a note, and no warning', async () => {
+  for (const text of ['srv_domain = a\nport = 2379', 'host = a\nuse_proxies = yes']) {
+    const { warnings, notes } = await load(write('notes', text));
+    assert.deepEqual([warnings, notes.map(({ id }) => id)], [[], ['info-key']]);
+  }
 });
