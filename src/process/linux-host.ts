@@ -6,6 +6,7 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { LocalHost, ProcessIdentity } from '../lock/local-host.ts';
+import { BOOT_ID_FILE } from './procfs.ts';
 
 /** The fields of /proc/PID/stat that tell a living process from a dead one. */
 interface ProcessStat {
@@ -57,7 +58,7 @@ export function makeLinuxHost(
   // matches nothing. So such a holder is never reclaimed, and such a contender reclaims nothing.
   const isKnown = foreignBecause === undefined && !namespaces.startsWith('/') && startTicks > 0;
   const self: ProcessIdentity = {
-    bootId: isKnown ? textOr('', () => read('/proc/sys/kernel/random/boot_id')) : '',
+    bootId: isKnown ? textOr('', () => read(BOOT_ID_FILE)) : '',
     namespaces,
     pid: runtime.pid,
     startTicks,

@@ -74,6 +74,23 @@ void describe('in a container', { concurrency: 3 }, () => {
     assert.equal((await holder.release()).status, 0);
   });
 
+  test('ProcSubset=pid: the lock works, and the holder says what it cannot do', async () => {
+    const subset = [
+      'unshare',
+      '--mount',
+      'sh',
+      '-c',
+      'mount -t proc -o subset=pid proc /proc && exec "$@"',
+      'sh',
+    ];
+    await using bench = await LockBench.alone({}, subset);
+    const holder = await bench.hold();
+    await waitFor('the warnings', () => holder.stderr.includes('[warn-uptime]'));
+    assert.match(holder.stderr, /ProcSubset.*\[warn-proc\]$/m);
+    assert.equal(await (await bench.run()).answer(), '1');
+    assert.equal((await holder.release()).status, 0);
+  });
+
   test('a parent that is PID 1 and reads the answer is a parent', async () => {
     await using bench = await LockBench.alone({}, inPidNamespace('asInit'));
     const holder = await bench.hold();
