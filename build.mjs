@@ -80,6 +80,9 @@ const OPTIONS = [
   '--use-openssl-ca',
   // With NODE_USE_SYSTEM_CA=1 in CTDB's environment the runtime would refuse the option above and end without an answer.
   '--no-use-system-ca',
+  // The system's openssl.cnf is written for the system's OpenSSL. With an unset $ENV:: variable in it, or a FIPS provider
+  // that the runtime's own OpenSSL does not have, the runtime would exit without an answer.
+  '--openssl-config=/dev/null',
 ];
 
 function versionOf(directory) {

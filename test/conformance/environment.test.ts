@@ -100,6 +100,19 @@ void describe('whatever CTDB’s environment is', () => {
     assert.deepEqual(await bench.leftovers(), []);
   });
 
+  for (const [what, text] of [
+    ['an unset variable', 'name = $ENV::NOT_SET\n'],
+    ['FIPS', 'nodejs_conf = n\n[n]\nalg_section = a\n[a]\ndefault_properties = fips=yes\n'],
+  ])
+    test(`an openssl.cnf with ${what} has no effect`, async () => {
+      await using bench = await LockBench.make(cluster);
+      const path = join(bench.base, 'openssl.cnf');
+      writeFileSync(path, text);
+      const holder = await bench.hold({ env: { OPENSSL_CONF: path } });
+      assert.equal((await holder.release()).status, 0);
+      assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
+    });
+
   // What the runtime does before the helper can start again without these variables; docs/operations.md names them.
   test('NODE_DEBUG_NATIVE=MKSNAPSHOT writes lines into the log, and the lock is taken', async () => {
     await using bench = await LockBench.make(cluster);
