@@ -3,6 +3,7 @@
  * manual page and the completions come from it. The helper loads it too, so it imports no command.
  */
 import type { Verbosity } from '../base/log.ts';
+import { readLockDirectory } from '../config/identity.ts';
 import { KEYS } from '../config/keys.ts';
 import type { ConfigChoice } from '../config/loader.ts';
 import { type CommandSpec, integer, path, type Values } from './spec.ts';
@@ -16,6 +17,11 @@ export const LOCK_OPTIONS = {
     value: path('FILE'),
     id: 'cli-config',
     help: 'read FILE instead of $CTDB_BASE/etcd, which is /etc/ctdb/etcd by default',
+  },
+  directory: {
+    value: { name: 'PATH', want: 'a directory in etcd such as /_locks/_ctdb/FILES', read: readLockDirectory },
+    id: 'cli-identity',
+    help: 'directory of the lock in etcd, such as /_locks/_ctdb/FILES; refuse a configuration with another lock_prefix, locks_dir or name',
   },
   name: {
     value: { ...KEYS.netbios_name, name: 'NAME' },
@@ -33,7 +39,7 @@ export const LOCK_OPTIONS = {
 export function choiceOf(options: Values<typeof LOCK_OPTIONS>, verbosity = 0): ConfigChoice {
   return {
     configFile: options.config,
-    given: { name: options.name, clusterId: options['cluster-id'] },
+    given: { directory: options.directory, name: options.name, clusterId: options['cluster-id'] },
     verbosity: Math.min(verbosity, 3) as Verbosity,
   };
 }

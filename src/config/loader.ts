@@ -35,19 +35,13 @@ const LARGEST_CONFIG_BYTES = 65_536;
 const TLS_KEYS = ['cert', 'ca_cert', 'server_name'] as const;
 const FILE_KEYS = ['ca_cert', 'cert', 'key', 'key_password_file', 'password_file'] as const;
 
-type Environment = Readonly<Record<string, string | undefined>>;
-
-/** The path to read: the one after `-c`, or `etcd` in CTDB's directory. */
-export function configPathOf({ configFile }: Pick<ConfigChoice, 'configFile'>, env: Environment): string {
-  return configFile ?? `${(env['CTDB_BASE'] || '/etc/ctdb').replace(/\/$/, '')}/etcd`;
-}
-
 /**
  * Reads and checks the configuration, and looks at the files that it names.
+ * @param defaultPath is read unless the command line names a file
  * @throws {ConfigError} with one line: the file, the line number, the key, the value and what was expected
  */
-export async function loadConfig(choice: ConfigChoice, env: Environment): Promise<LoadedConfig> {
-  const path = configPathOf(choice, env);
+export async function loadConfig(choice: ConfigChoice, defaultPath: string): Promise<LoadedConfig> {
+  const path = choice.configFile ?? defaultPath;
   const source = await readSource(path, choice.configFile !== undefined);
   const file = new ConfigFile(path, source?.bytes ?? Buffer.alloc(0));
   const config = makeConfig(file, choice);

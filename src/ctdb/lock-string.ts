@@ -37,7 +37,8 @@ export function formatLockString(
 ): string {
   return [
     `!${program}`,
-    ...(given.name === undefined ? [] : ['--name', given.name]),
+    ...(given.directory === undefined ? [] : ['--directory', given.directory.replace(/\/$/, '')]),
+    ...(given.name === undefined || given.directory !== undefined ? [] : ['--name', given.name]),
     ...(given.clusterId === undefined ? [] : ['--cluster-id', clusterIdText(given.clusterId)]),
     ...(configFile === undefined ? [] : ['-c', configFile]),
     ...(verbosity === 0 ? [] : [`-${'v'.repeat(verbosity)}`]),
@@ -57,9 +58,13 @@ export function withLockString(own: ConfigChoice, text: string, env: Environment
   if (own.configFile !== undefined && resolve(own.configFile) !== helperConfigPath(lock.choice, env))
     return own;
   const { configFile, given } = lock.choice;
+  // `--name` selects another lock beside that of CTDB.
+  const directory =
+    own.given.directory ?? given.directory?.replace(/[^/]+$/, (name) => own.given.name ?? name);
+  const name = own.given.name ?? (own.given.directory === undefined ? given.name : undefined);
   return {
     ...own,
     configFile,
-    given: { name: own.given.name ?? given.name, clusterId: own.given.clusterId ?? given.clusterId },
+    given: { directory, name, clusterId: own.given.clusterId ?? given.clusterId },
   };
 }

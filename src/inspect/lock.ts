@@ -2,7 +2,7 @@ import type { System } from './system.ts';
 import type { Config, Endpoint } from '../config/config.ts';
 import { type ConfigChoice, loadConfig } from '../config/loader.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
-import type { Notice } from '../base/log.ts';
+import { ctdbFile } from '../ctdb/paths.ts';
 import type { AdminMember } from '../etcd/admin.ts';
 import { makeAdminMembers } from '../etcd/admin-client.ts';
 import { findLockName } from '../config/lock-name.ts';
@@ -42,8 +42,8 @@ export async function findEndpoints(config: Config): Promise<readonly Endpoint[]
 export async function nameLock(
   choice: ConfigChoice,
   system: System,
-): Promise<Pick<Lock, 'config' | 'name' | 'directory'> & { readonly warnings: readonly Notice[] }> {
-  const { config, warnings } = await loadConfig(choice, system.env);
+): Promise<Pick<Lock, 'config' | 'name' | 'directory'> & { readonly warnings: readonly Diagnostic[] }> {
+  const { config, warnings } = await loadConfig(choice, ctdbFile(system.env, 'etcd'));
   const name = await findLockName(config, system.run);
   return { config, name, directory: lockDirectory(config.lockPrefix, config.locksDir, name), warnings };
 }
@@ -59,7 +59,7 @@ export async function findLock(
 ): Promise<Lock> {
   const conf = await readCtdbConf(system.run, system.env);
   const { warnings, ...lock } = await nameLock(withLockString(choice, conf.lock, system.env), system);
-  for (const { id, text } of warnings) onWarning({ id, message: text });
+  for (const warning of warnings) onWarning(warning);
   const config = { ...lock.config, endpoints: await findEndpoints(lock.config) };
   const each = makeAdminMembers(config, config.endpoints);
   return { ...lock, config, members: new Members(each, system.clock, timingOf(lock.config)), each };

@@ -1,13 +1,14 @@
 import { stat } from 'node:fs/promises';
 import { ConfigError, SetupError } from '../../base/errors.ts';
 import type { Config } from '../../config/config.ts';
-import { type ConfigChoice, configPathOf, loadConfig } from '../../config/loader.ts';
+import { type ConfigChoice, loadConfig } from '../../config/loader.ts';
+import { ctdbFile } from '../../ctdb/paths.ts';
 import { findLockName, nameInSmbConf } from '../../config/lock-name.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { timingOf } from '../../config/timing.ts';
 import { lockDirectory } from '../../lock/lock-key.ts';
 import type { CommandContext } from '../context.ts';
-import { explainRefusal, notesAbout, split } from './config-advice.ts';
+import { explainRefusal } from './config-advice.ts';
 import type { CheckReport } from './report.ts';
 
 /** The configuration, and the lock that it names. */
@@ -33,7 +34,7 @@ export async function checkConfig(
   const args = { ...choice, verbosity: 0 } as const;
   let loaded;
   try {
-    loaded = await loadConfig(args, context.env);
+    loaded = await loadConfig(args, ctdbFile(context.env, 'etcd'));
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     const [text, remedy] = explainRefusal(error);
@@ -44,14 +45,13 @@ export async function checkConfig(
   if (config.file === undefined)
     report.note(
       'config-none',
-      `there is no "${configPathOf(args, context.env)}": all keys have their defaults`,
+      `there is no "${ctdbFile(context.env, 'etcd')}": all keys have their defaults`,
     );
   else report.ok('config-read', `read "${config.file}"`);
-  for (const { id, text: message } of warnings) {
-    const [text, remedy] = split(message, 'correct the file');
+  for (const { id, message: text, remedy } of warnings) {
     report.add({ verdict: 'warning', area: 'config', id, endpoint: '', text, remedy });
   }
-  for (const { id, text } of await notesAbout(config))
+  for (const { id, message: text } of loaded.notes)
     report.add({ verdict: 'note', area: 'config', id, endpoint: '', text, remedy: undefined });
   await checkWriters(config, report);
   checkTimes(config, report);
@@ -70,7 +70,7 @@ export async function checkConfig(
     return { config, name, directory };
   } catch (error) {
     if (!(error instanceof SetupError)) throw error;
-    report.problem(error.id, ...split(error.message, 'set netbios_name'));
+    report.problem(error.id, error.message, error.remedy ?? 'set netbios_name');
     return undefined;
   }
 }

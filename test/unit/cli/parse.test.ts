@@ -4,7 +4,7 @@ import { helpText, versionText } from '../../../src/cli/help.ts';
 import { parseCommandLine } from '../../../src/cli/parse.ts';
 import { COMMAND_NAMES, optionsOf } from '../../../src/cli/table.ts';
 
-const NONE = { name: undefined, clusterId: undefined };
+const NONE = { directory: undefined, name: undefined, clusterId: undefined };
 
 const helper = (verbosity, configFile, given = NONE) => ({ command: 'helper', verbosity, configFile, given });
 
@@ -49,10 +49,11 @@ const UNDERSTOOD = [
   ['--version', { command: 'version' }],
   ['-V', { command: 'version' }],
   ['--', helper(0)],
+  ['--directory /a/b/files/', helper(0, undefined, { ...NONE, directory: '/a/b/FILES' })],
   ['--name files', helper(0, undefined, { ...NONE, name: 'FILES' })],
   [
     '--name=FILES --cluster-id cdf818194e3a8c32 -v',
-    helper(1, undefined, { name: 'FILES', clusterId: BigInt('0xcdf818194e3a8c32').toString() }),
+    helper(1, undefined, { ...NONE, name: 'FILES', clusterId: BigInt('0xcdf818194e3a8c32').toString() }),
   ],
   ['--cluster-id 0x10 -c /a', helper(0, '/a', { ...NONE, clusterId: '16' })],
   ['status --name FILES', admin('status', { name: 'FILES' })],

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readLockDirectory } from '../../../src/config/identity.ts';
 import { findLockName } from '../../../src/config/lock-name.ts';
+import { formatLockString, withLockString } from '../../../src/ctdb/lock-string.ts';
 import { lockDirectory } from '../../../src/lock/lock-key.ts';
 import { configErrorOf, configOf } from '../../support/config-text.ts';
 
@@ -46,4 +47,16 @@ test('a file or a --name that contradicts --directory is refused', () => {
     assert.equal(id, 'conf-identity');
     assert.match(message, culprit);
   }
+});
+
+test('a command takes the directory from the lock string, unless its own options name another lock', () => {
+  const text = formatLockString({ given: { directory: '/a/b/FILES/', name: 'FILES' }, verbosity: 0 });
+  assert.equal(text, '!/usr/libexec/ctdb/ctdb_etcd_lock --directory /a/b/FILES');
+  const directoryWith = (own) =>
+    configOf('', withLockString({ given: own }, text, {}).given).config.given.directory;
+  assert.deepEqual([{}, { name: 'TEST' }, { directory: '/c/d/E' }].map(directoryWith), [
+    '/a/b/FILES',
+    '/a/b/TEST',
+    '/c/d/E',
+  ]);
 });

@@ -4,7 +4,8 @@ import { chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from '
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ConfigError } from '../../../src/base/errors.ts';
-import { configPathOf, loadConfig } from '../../../src/config/loader.ts';
+import { loadConfig } from '../../../src/config/loader.ts';
+import { ctdbFile } from '../../../src/ctdb/paths.ts';
 import { configErrorOf, configOf, NO_IDENTITY } from '../../support/config-text.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
@@ -21,7 +22,10 @@ function write(name, content, mode = 0o600) {
 /** The `Config` and the warnings, or the identifier of the refusal. */
 async function load(configFile, base) {
   try {
-    return await loadConfig({ verbosity: 0, configFile, given: NO_IDENTITY }, { CTDB_BASE: base });
+    return await loadConfig(
+      { verbosity: 0, configFile, given: NO_IDENTITY },
+      ctdbFile({ CTDB_BASE: base }, 'etcd'),
+    );
   } catch (error) {
     if (error instanceof ConfigError) return error.id;
     throw error;
@@ -31,11 +35,10 @@ async function load(configFile, base) {
 const warningsOf = async (path) => (await load(path)).warnings.map(({ id }) => id);
 
 test('the file is the one after -c, else etcd in CTDB_BASE, else /etc/ctdb/etcd', async () => {
-  const pathOf = (configFile, base) => configPathOf({ configFile }, { CTDB_BASE: base });
-  assert.equal(pathOf('/a', '/b'), '/a');
-  assert.equal(pathOf(undefined, '/b/'), '/b/etcd');
-  assert.equal(pathOf(undefined, ''), '/etc/ctdb/etcd');
-  assert.equal(pathOf(undefined), '/etc/ctdb/etcd');
+  const paths = ['/b/', '', undefined].map((base) => ctdbFile({ CTDB_BASE: base }, 'etcd'));
+  assert.deepEqual(paths, ['/b/etcd', '/etc/ctdb/etcd', '/etc/ctdb/etcd']);
+  const named = write('named', '');
+  assert.equal((await load(named, directory)).config.file, named);
   const path = write('etcd', 'port = 4001');
   const { config } = await load(undefined, directory);
   assert.deepEqual([config.file, config.endpoints[0]?.port], [path, 4_001]);
