@@ -8,8 +8,6 @@ interface KeyText {
   readonly unit?: 's';
   /** A value that shows its form; not its default, where it has one. */
   readonly example: string;
-  /** The program that had the key first: Samba's helper, the clients python-etcd and etcd3, or none of them (`new`). */
-  readonly origin: 'Samba' | 'python-etcd' | 'etcd3' | 'new';
   readonly oldName?: string;
   /** The usual default, where it depends on another key. */
   readonly usual?: string;
@@ -19,59 +17,47 @@ interface KeyText {
 /** All keys in the order of the documents. */
 export const KEY_TEXTS: Readonly<Record<KeyName, KeyText>> = {
   hosts: {
-    meaning:
-      'The members of the etcd cluster. List all of them. http:// or https:// in front of a host replaces protocol',
+    meaning: 'All members of the etcd cluster. http:// or https:// before a host overrides protocol',
     type: 'list',
     example: 'etcd1.example.com, etcd2.example.com, etcd3.example.com',
-    origin: 'new',
   },
   host: {
-    meaning: 'One member. Use hosts instead, which takes all of them',
+    meaning: 'Same as hosts',
     type: 'text',
     example: 'etcd1.example.com',
-    origin: 'python-etcd',
   },
   port: {
-    meaning: 'Port of each host that is written without one',
+    meaning: 'Port of hosts written without one',
     type: 'whole number',
     example: '12379',
-    origin: 'Samba',
   },
   protocol: {
-    meaning: 'Plain text (http) or TLS (https), for each host that is written without http:// or https://',
+    meaning: 'Plain text or TLS',
     type: 'word',
     example: 'https',
-    origin: 'python-etcd',
   },
   srv_domain: {
-    meaning:
-      'Domain whose SRV records _etcd-client-ssl._tcp and _etcd-client._tcp name the members, instead of hosts',
+    meaning: 'Discover the members by the SRV records _etcd-client-ssl._tcp and _etcd-client._tcp',
     type: 'text',
     example: 'example.com',
-    origin: 'python-etcd',
   },
   allow_reconnect: {
-    meaning:
-      'Use the other members when one fails. With no, the helper takes and renews the lock through the first host only',
+    meaning: 'Fail over to other members. With no, only the first host is used',
     type: 'yes or no',
     example: 'no',
-    origin: 'python-etcd',
   },
   lock_ttl: {
-    meaning:
-      'How long etcd keeps the lock after its last renewal. When the node of the holder dies, the lock is free after at most this time and 1 s',
+    meaning: 'TTL of the lease: how long etcd keeps the lock after its last renewal',
     type: 'whole number',
     unit: 's',
     example: '6',
-    origin: 'Samba',
   },
   refresh: {
     meaning:
-      'Time between two renewals. It has to leave time for two failed attempts: at most 4.5 for a lock_ttl of 9',
+      'Interval between renewals. It is lowered if two attempts would not fit, to 4.5 for a lock_ttl of 9',
     type: 'number',
     unit: 's',
     example: '1.5',
-    origin: 'Samba',
     oldName: 'lock_refresh',
     usual: '2',
   },
@@ -79,142 +65,118 @@ export const KEY_TEXTS: Readonly<Record<KeyName, KeyText>> = {
     meaning: 'Directory of all CTDB locks, below lock_prefix',
     type: 'text',
     example: '_ctdb_test',
-    origin: 'Samba',
   },
   lock_prefix: {
     meaning: 'Directory of all locks in etcd',
     type: 'text',
     example: '/samba/locks',
-    origin: 'python-etcd',
   },
   netbios_name: {
-    meaning:
-      'Name of the lock, the same on all nodes. The helper changes it to upper case. Without this key, it takes the NetBIOS name that testparm prints',
+    meaning: 'Name of the lock, converted to upper case',
     type: 'text',
     example: 'FILES',
-    origin: 'new',
   },
   watchdog: {
-    meaning: 'Run the watchdog, a second small process that kills a holder that is frozen past its deadline',
+    meaning: 'Run a second process that kills a holder that stalls past its deadline',
     type: 'yes or no',
     example: 'no',
-    origin: 'new',
   },
   fence: {
     meaning:
       'Stop this node from serving files when other nodes may have recovered without it. Turn it off only if the storage or a cluster manager fences nodes',
     type: 'yes or no',
     example: 'no',
-    origin: 'new',
   },
   ca_cert: {
     meaning:
-      "PEM file with the authorities that may sign a member's certificate. Without this key, the authorities of the system may",
+      "PEM file with the CAs that sign the members' certificates. Without it, the system's trust store is used",
     type: 'file',
     example: '/etc/ctdb/etcd-ca.pem',
-    origin: 'python-etcd',
   },
   cert: {
-    meaning:
-      'PEM file with the client certificate. The file must also have the private key, unless key is set',
+    meaning: 'PEM file with the client certificate, and its private key unless key is set',
     type: 'file',
     example: '/etc/ctdb/etcd-client.pem',
-    origin: 'python-etcd',
   },
   key: {
     meaning: 'PEM file with the private key of cert',
     type: 'file',
     example: '/etc/ctdb/etcd-client-key.pem',
-    origin: 'new',
   },
   key_password_file: {
-    meaning: 'File whose first line is the password of the private key',
+    meaning: 'File whose first line is the passphrase of the private key',
     type: 'file',
     example: '/etc/ctdb/etcd-key-password',
-    origin: 'new',
   },
   server_name: {
-    meaning: "Name that each member's certificate must have, instead of the name or address of its host",
+    meaning: "Name to verify in the members' certificates, instead of the host",
     type: 'text',
     example: 'etcd.example.com',
-    origin: 'new',
   },
   insecure_skip_verify: {
-    meaning: 'Do not verify the certificates of the members. Anyone on the network can then pose as etcd',
+    meaning: "Do not verify the members' certificates. Anyone on the network can then impersonate etcd",
     type: 'yes or no',
     example: 'yes',
-    origin: 'new',
   },
   username: {
-    meaning: 'User in etcd. Also set password_file or password',
+    meaning: 'User for authentication in etcd',
     type: 'text',
     example: 'ctdb',
-    origin: 'python-etcd',
   },
   password: {
-    meaning: 'Password of username. password_file is safer',
+    meaning: 'Password of that user. Prefer password_file',
     type: 'text',
     example: 'a-long-random-text',
-    origin: 'python-etcd',
   },
   password_file: {
-    meaning: 'File whose first line is the password of username. The helper reads the file before each login',
+    meaning: 'File whose first line is the password. It is read at each authentication',
     type: 'file',
     example: '/etc/ctdb/etcd-password',
-    origin: 'new',
   },
   read_timeout: {
-    meaning: 'Time limit of one call to a member. Only a value below the usual 1.5 s has an effect',
+    meaning: 'Shorten the timeout of a call, normally 1.5 s. 0 leaves it unchanged',
     type: 'number',
     unit: 's',
     example: '1',
-    origin: 'python-etcd',
   },
   dial_timeout: {
-    meaning: 'Time limit for opening a connection. Only a value below the limit of a call has an effect',
+    meaning: 'Shorten the timeout for connecting, normally that of a call. 0 leaves it unchanged',
     type: 'number',
     unit: 's',
     example: '0.5',
-    origin: 'etcd3',
   },
   expected_cluster_id: {
-    meaning: 'ID of the etcd cluster. The helper refuses every other cluster',
+    meaning: 'Refuse every other etcd cluster',
     type: 'number',
     example: '1f4c0e6a5b3d2c98',
-    origin: 'python-etcd',
   },
   accept_warnings: {
     meaning: 'Warnings that check reports as notes. A problem cannot be accepted',
     type: 'list',
     example: 'times-watchdog, warn-verify',
-    origin: 'new',
   },
   version_prefix: {
     meaning: 'No effect: etcd v3 has no paths',
     type: 'text',
     example: '/v2',
-    origin: 'python-etcd',
     hasNoEffect: true,
   },
   allow_redirect: {
     meaning: 'No effect: members of etcd v3 do not redirect',
     type: 'text',
     example: 'yes',
-    origin: 'python-etcd',
     hasNoEffect: true,
   },
   use_proxies: {
     meaning: 'No effect: etcd v3 has no proxies of that kind',
     type: 'text',
     example: 'yes',
-    origin: 'python-etcd',
     hasNoEffect: true,
   },
   per_host_pool_size: {
     meaning: 'No effect: each member has one connection',
     type: 'text',
     example: '10',
-    origin: 'python-etcd',
     hasNoEffect: true,
   },
 };

@@ -31,7 +31,7 @@ const TEXT = { isFreeText: true, read: (text: string) => text };
 
 // A relative path would name two files: CTDB starts the helper in `/`, and an administrator elsewhere.
 const FILE = {
-  want: 'the absolute path of a file',
+  want: 'an absolute path',
   isFreeText: true,
   read: (text: string) => (text.startsWith('/') ? text : undefined),
 };

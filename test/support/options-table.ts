@@ -12,15 +12,18 @@ function row(cells) {
 
 const code = (text) => `\`${text}\``;
 
-function keyRow({ name, oldName, meaning, standard = '', want, example, origin }) {
+function keyRow({ name, oldName, meaning, standard = '', want }) {
   const names = [name, ...(oldName === undefined ? [] : [oldName])].map(code).join(', old name ');
-  return row([names, meaning, standard && code(standard), want, code(`${name} = ${example}`), origin]);
+  return row([names, meaning, standard && code(standard), want]);
 }
 
 const tableOf = (head, rows) => [row(head), row(head.map(() => '---')), ...rows].join('\n');
 
 const TABLES = {
-  keys: tableOf(['key', 'meaning', 'default', 'range', 'example', 'from'], DESCRIBED_KEYS.map(keyRow)),
+  keys: tableOf(
+    ['key', 'meaning', 'default', 'value'],
+    DESCRIBED_KEYS.filter((key) => !key.hasNoEffect).map(keyRow),
+  ),
   'channel options': tableOf(
     ['channel option', 'range'],
     SETTABLE_OPTIONS.map(([name, want]) => row([code(name), want])),
