@@ -4,33 +4,30 @@ export function plain(word: string): string {
 }
 
 /**
- * The number of insertions, deletions, replacements and swaps of neighbors that make `b` of `a` (optimal string
- * alignment). Any result above `most` only says that more than `most` are needed.
+ * Makes the function that counts the insertions, deletions, replacements and swaps of neighbors between a word and `known`,
+ * which has at most 32 letters. It is Myers's bit-vector algorithm with swaps: bit i stands for row i of the usual table, and
+ * says whether the distance rises or falls there.
  */
-function editDistance(a: string, b: string, most: number): number {
-  const far = most + 1;
-  let older: number[] = [];
-  let above: number[] = [];
-  for (let j = 0; j <= most; j += 1) above[j] = j;
-  for (let i = 1; i <= a.length; i += 1) {
-    const row = [i];
-    let least = i;
-    // Cells that are further from the diagonal need more than `most` edits.
-    for (let j = Math.max(1, i - most); j <= b.length && j <= i + most; j += 1) {
-      const isSwap = a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
-      const replaced = (isSwap ? older[j - 2] : above[j - 1]) ?? far;
-      const edits =
-        a[i - 1] === b[j - 1]
-          ? (above[j - 1] ?? far)
-          : 1 + Math.min(replaced, above[j] ?? far, row[j - 1] ?? far);
-      row[j] = edits;
-      if (edits < least) least = edits;
+function distanceFrom(known: string): (word: string) => number {
+  const places: number[] = [];
+  for (let i = 0; i < known.length; i += 1)
+    places[known.charCodeAt(i)] = (places[known.charCodeAt(i)] ?? 0) | (1 << i);
+  const lastRow = known.length - 1;
+  return (word) => {
+    let distance = known.length;
+    for (let j = 0, rises = -1, falls = 0, same = 0, matchedBefore = 0; j < word.length; j += 1) {
+      const matched = places[word.charCodeAt(j)] ?? 0;
+      const swapped = ((~same & matched) << 1) & matchedBefore;
+      same = (((matched & rises) + rises) ^ rises) | matched | falls | swapped;
+      const grows = falls | ~(same | rises);
+      const shrinks = same & rises;
+      distance += ((grows >> lastRow) & 1) - ((shrinks >> lastRow) & 1);
+      rises = (shrinks << 1) | ~(same | (grows << 1) | 1);
+      falls = same & ((grows << 1) | 1);
+      matchedBefore = matched;
     }
-    if (least > most) return far;
-    older = above;
-    above = row;
-  }
-  return above[b.length] ?? far;
+    return distance;
+  };
 }
 
 /** The letters of a word as a set of bits. */
@@ -41,14 +38,22 @@ function lettersOf(word: string): number {
 }
 
 function hasAtMost(most: number, bits: number): boolean {
-  return bits === 0 || (most > 0 && hasAtMost(most - 1, bits & (bits - 1)));
+  let rest = bits;
+  for (let i = 0; i < most; i += 1) rest &= rest - 1;
+  return rest === 0;
 }
 
 /** `nearest` for many words: a configuration file can have thousands, and the program runs without a JIT compiler. */
 export function nearestAmong(known: readonly string[]): (word: string) => string | undefined {
   const candidates = known.map((name) => {
     const text = plain(name);
-    return { name, text, letters: lettersOf(text), most: Math.max(1, Math.floor(text.length / 3)) };
+    return {
+      name,
+      text,
+      distanceOf: distanceFrom(text),
+      letters: lettersOf(text),
+      most: Math.max(1, Math.floor(text.length / 3)),
+    };
   });
   const byLength: (typeof candidates)[] = [];
   return (word) => {
@@ -58,10 +63,10 @@ export function nearestAmong(known: readonly string[]): (word: string) => string
       ({ text, most }) => Math.abs(text.length - wanted.length) <= most,
     ));
     let best: { name?: string; edits: number } = { edits: Infinity };
-    for (const { name, text, letters, most } of similar) {
-      // Each letter that only one of the two words has costs an edit.
-      if (!hasAtMost(most, letters & ~own) || !hasAtMost(most, own & ~letters)) continue;
-      const edits = editDistance(wanted, text, most);
+    for (const { name, distanceOf, letters, most } of similar) {
+      // Each letter that the word lacks costs an edit.
+      if (!hasAtMost(most, letters & ~own)) continue;
+      const edits = distanceOf(wanted);
       if (edits <= most && edits < best.edits) best = { name, edits };
     }
     return best.name;
