@@ -16,6 +16,7 @@ import type { Log } from './base/log.ts';
 import { writeText } from './base/write-text.ts';
 import { findRecoverd } from './ctdb/caller.ts';
 import { FenceLauncher, type FenceOrder, readFenceOrder } from './ctdb/fence-launcher.ts';
+import { ctdbFile } from './ctdb/paths.ts';
 import { helpCtdb } from './helper.ts';
 import { EXIT, type ExitStatus } from './lock/lifecycle.ts';
 import { makeLinuxHost } from './process/linux-host.ts';
@@ -45,7 +46,7 @@ async function serveAdministrator(args: Exclude<Invocation, { command: 'helper' 
     return print(args.command === 'help' ? helpText(args.topic) : versionText(BUILD, process.versions));
   }
   const { runCommand } = await import('./commands/run.ts');
-  return runCommand(args, commandRuntime());
+  return runCommand(args, await commandRuntime());
 }
 
 /** Prints a text for people. A reader that has closed its end of the pipe wants no more of it, which is no failure. */
@@ -56,7 +57,7 @@ function print(text: string): ExitStatus {
   return EXIT.failed;
 }
 
-function commandRuntime(): CommandRuntime {
+async function commandRuntime(): Promise<CommandRuntime> {
   const interrupted = new AbortController();
   const onInterrupt = (): void => {
     if (interrupted.signal.aborted) process.exit(EXIT.usage);
@@ -64,12 +65,14 @@ function commandRuntime(): CommandRuntime {
   };
   process.on('SIGINT', onInterrupt);
   process.on('SIGTERM', onInterrupt);
+  const { findInstallation } = await import('./ctdb/installation.ts');
+  const installation = await findInstallation(process.env, makeRunCommand);
   const clock = makeRealClock();
   return {
+    ...installation,
     clock,
     host: makeLinuxHost(process, inspectProcfs(process.pid).foreignBecause),
-    run: makeRunCommand(process.env),
-    env: process.env,
+    run: makeRunCommand(installation.env),
     interrupted: interrupted.signal,
     version: BUILD.version,
   };
@@ -84,13 +87,13 @@ async function serveCtdb(
   const recoverd = findRecoverd(process.env);
   // Before the configuration is read: a partition can take that file away too.
   const fence = recoverd && new FenceLauncher(recoverd, makeStderrLog(0, stderr));
-  const { config, warnings } = await loadConfig(args, process.env);
+  const { config, warnings } = await loadConfig(args, ctdbFile(process.env, 'etcd'));
   if (!config.fence) fence?.disable();
   const isByHand = isatty(STDOUT); // CTDB's is a pipe
   const log = makeStderrLog(isByHand && config.verbosity === 0 ? 1 : config.verbosity, stderr);
   if (isByHand)
     log.info('info-took', 'A 0 means that this program holds the cluster lock until you press Ctrl-C');
-  for (const { id, text } of warnings) log.warning(id, text);
+  for (const warning of warnings) log.warning(warning.id, diagnosticText(warning));
   return helpCtdb(config, log, answerPipe, BUILD.version, { recoverd, fence });
 }
 
@@ -103,7 +106,7 @@ async function serveFence(
   const { runFence } = await import('./fence.ts');
   await runFence(
     order,
-    async () => (await loadConfig(args, process.env)).config,
+    async () => (await loadConfig(args, ctdbFile(process.env, 'etcd'))).config,
     makeStderrLog(args.verbosity, stderr),
   );
   return EXIT.released;

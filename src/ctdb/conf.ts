@@ -23,8 +23,8 @@ const LARGEST_FILE_BYTES = 65_536;
 const TIMEOUT_MS = 3_000;
 
 // CTDB has the program since 4.9, in a directory that depends on the distribution. Only in its test mode does CTDB read
-// its files in another directory than /etc/ctdb (samba, ctdb/common/path.c).
-const CTDB_CONFIG = `[ "\${CTDB_BASE:-/etc/ctdb}" = /etc/ctdb ] || export CTDB_TEST_MODE=yes
+// its files in another directory than its own (samba, ctdb/common/path.c).
+const CTDB_CONFIG = `[ -n "$CTDB_ETCDIR" ] || [ "\${CTDB_BASE:-/etc/ctdb}" = /etc/ctdb ] || export CTDB_TEST_MODE=yes
 PATH=$PATH$(printf ':%s' /usr/libexec/ctdb /usr/lib/*/ctdb /usr/lib*/ctdb /usr/local/libexec/ctdb)
 exec ctdb-config "$@"`;
 

@@ -7,5 +7,8 @@ export function ctdbBase(env: Environment): string {
 
 /** A file in that directory, such as `ctdb.conf`, `nodes` or our own `etcd`. */
 export function ctdbFile(env: Environment, name: string): string {
-  return `${ctdbBase(env)}/${name}`;
+  // ctdbd reads ctdb.conf in the directory that is compiled in, whatever CTDB_BASE says (samba, ctdb/common/path.c).
+  // installation.ts sets CTDB_ETCDIR to that directory.
+  const compiledIn = name === 'ctdb.conf' ? env['CTDB_ETCDIR'] : undefined;
+  return `${compiledIn ?? ctdbBase(env)}/${name}`;
 }

@@ -7,6 +7,7 @@
  */
 import type { Acquisition } from './acquire.ts';
 import type { Disposer } from '../base/clock.ts';
+import { diagnosticText } from '../base/diagnostic.ts';
 import type { EndReason } from './end-reason.ts';
 import { describeFault, EtcdError, etcdErrorText, SetupError } from '../base/errors.ts';
 import type { Fence } from './fence.ts';
@@ -199,7 +200,7 @@ function idOf(error: unknown): string {
 }
 
 function textOf(error: unknown): string {
-  if (error instanceof SetupError) return error.message;
+  if (error instanceof SetupError) return diagnosticText(error);
   const why = error instanceof EtcdError ? etcdErrorText(error) : describeFault(error);
   return `Cannot take the cluster lock: ${why}`;
 }

@@ -3,7 +3,15 @@ import type { CommandOutcome, RunCommand } from '../base/command.ts';
 import { errorText } from '../base/errors.ts';
 
 // Where Samba's and CTDB's programs are when PATH does not name the directory. ctdbd's PATH depends on what started it.
-const USUAL_DIRECTORIES = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
+const USUAL_DIRECTORIES = [
+  '/usr/local/sbin',
+  '/usr/local/bin',
+  '/usr/sbin',
+  '/usr/bin',
+  '/sbin',
+  '/bin',
+  '/usr/local/samba/bin',
+];
 
 // The longest output is the table of nodes of CTDB, with up to 70 bytes a node.
 const MOST_OUTPUT_BYTES = 65_536;
