@@ -101,6 +101,26 @@ export const COMMANDS = {
     exitStatus: '0 the lock is held, 1 it is free, 2 the state is unknown',
     examples: ['status', 'status --watch', 'status --json | jq -r .holder.host', 'status --openmetrics'],
   },
+  handover: {
+    summary: 'move the lead to another node',
+    description: `Makes another node the leader of CTDB while clients go on working. Run it on any node. It takes up to
+      2 s more than CTDB's leader timeout. It refuses when etcd or the target is not fit, or CTDB is older than 4.16.
+      It leaves the leader role of each node as it found it, also after a failure or Ctrl-C.`,
+    failure: 'Cannot hand over',
+    options: {
+      ...LOCK_OPTIONS,
+      to: {
+        value: integer('PNN', 0, 65_535),
+        help: 'the new leader; by default any healthy node that may lead',
+      },
+      'before-stop': {
+        help: 'act only if this node leads, and wait until CTDB can be stopped here with the shortest pause; the systemd drop-in runs this',
+      },
+      json: { help: 'print the result as JSON' },
+    },
+    exitStatus: '0 the lead has moved or need not move, 1 refused and nothing was changed, 2 failed',
+    examples: ['handover', 'handover --to 2', 'handover --before-stop && ctdb shutdown'],
+  },
   release: {
     summary: 'take the lock away from its holder',
     description: `Shows the holder of the lock, asks for confirmation, and deletes the key of this holder. Deletes nothing

@@ -15,6 +15,7 @@ interface Command<Name extends CommandName> {
 const MODULES: { readonly [Name in CommandName]: () => Promise<Command<Name>> } = {
   check: () => import('./check/check.ts'),
   status: () => import('./status/status.ts'),
+  handover: () => import('./handover/handover.ts'),
   release: () => import('./release/release.ts'),
 };
 

@@ -35,8 +35,7 @@ const [NOT_FOUND, NOT_RUN] = [127, 126];
  * group is killed when the command has ended, or when this process exits before.
  */
 export function makeRunCommand(env: Readonly<Record<string, string | undefined>>): RunCommand {
-  const directories = (env['PATH'] ?? '').split(':').filter((directory) => directory.startsWith('/'));
-  const childEnv = { ...env, PATH: [...directories, ...USUAL_DIRECTORIES].join(':') };
+  const childEnv = commandEnvOf(env);
 
   return async (command, args, limitMs) => {
     try {
@@ -45,6 +44,12 @@ export function makeRunCommand(env: Readonly<Record<string, string | undefined>>
       return { kind: 'failed', reason: errorText(error) };
     }
   };
+}
+
+/** `env` with the PATH in which commands are searched. */
+export function commandEnvOf(env: Readonly<Record<string, string | undefined>>): NodeJS.ProcessEnv {
+  const directories = (env['PATH'] ?? '').split(':').filter((directory) => directory.startsWith('/'));
+  return { ...env, PATH: [...directories, ...USUAL_DIRECTORIES].join(':') };
 }
 
 function runProgram(env: NodeJS.ProcessEnv, words: string[], limitMs: number): Promise<CommandOutcome> {

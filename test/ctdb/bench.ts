@@ -37,6 +37,7 @@ const EVENT_GROUPS = { notice: TABLE_EVENTS, profiles: PROFILE_TABLE_EVENTS };
 const { values } = parseArgs({
   options: {
     trials: { type: 'string', default: '3' },
+    seconds: { type: 'string' },
     minutes: { type: 'string' },
     kinds: { type: 'string', default: Object.keys(KINDS).join() },
     events: { type: 'string', default: 'notice' },
@@ -52,6 +53,7 @@ if (values.help) {
   --kinds LIST      of ${Object.keys(KINDS).join(', ')}
   --profiles LIST   of ${Object.keys(PROFILES).join(', ')}
   --set NAME=VALUE  changes the profile: a tunable, lock_ttl, refresh or leaderTimeoutS
+  --seconds N       how long each fault lasts
   --trials N        of each event
   --minutes N       repeats the events for so long instead
   --add             to the trials in dist/pauses.csv; with --trials 0, only writes the tables from them
@@ -74,7 +76,7 @@ async function measure(kind, profile, events) {
   const options = { lock: kind, files: true, ...optionsOf(profile) };
   // The Python helper runs with its own defaults.
   if (kind === 'python') delete options.settings;
-  const label = [profile, ...values.set].join(' ');
+  const label = [profile, ...values.set, ...(values.seconds ? [`for ${values.seconds} s`] : [])].join(' ');
   // Each trial is written down as it ends: a run that is interrupted has still measured something.
   const record = (result) =>
     appendFileSync(TRIALS, `${toLine({ kind, profile: label, load: loadavg()[0], ...result })}\n`);
@@ -87,7 +89,7 @@ async function measure(kind, profile, events) {
       await delay(RERECOVERY_MS + Math.random() * 2_000);
       console.log(`${new Date().toISOString()} ${kind}, ${label}, trial ${trial}: ${event.name}`);
       try {
-        record(await scene.play(event));
+        record(await scene.play(event, Number(values.seconds ?? event.seconds)));
         if (!event.moves && judge.lines(/^Start election/).length > 0) {
           console.log(
             '  ELECTION WITHOUT CAUSE',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { copyFile } from 'node:fs/promises';
+import { copyFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ETCD_RELEASES } from '../../support/etcd-programs.ts';
@@ -257,6 +257,29 @@ async function withoutRaftLeader(etcd, action) {
   }
 }
 
+/**
+ * The node's network is gone for a moment. Meanwhile a client of the third node keeps trying to write to a file that is open
+ * exclusively on this one. It gets the file if CTDB gives the node up, and the first client then overwrites its records.
+ */
+async function networkFault(node, { ctdb, bed, third }, seconds) {
+  const homes = await bed.clients.homes();
+  const file = `keep${ctdb.publicAddresses.indexOf(homes.get(node.pnn))}`;
+  const client = ['python3', '/etc/ctdb/smb-client.py', homes.get(third.pnn), 'data', 'rival0', file, 'open'];
+  // TCP's backoff can double the silence.
+  const lastsS = 2 * seconds + 8;
+  const rival = ctdb.clientMachine.run('timeout', [String(lastsS), ...client], (lastsS + 20) * 1_000);
+  await wait(3);
+  await node.cable.cut();
+  await wait(seconds);
+  await node.cable.mend();
+  const { stdout, stderr } = await rival;
+  assert.doesNotMatch(stderr, /Traceback/);
+  await wait(2);
+  const written = await readFile(join(ctdb.shared, 'data', file), 'latin1');
+  const lost = (stdout.match(/rival0 [^"]+/g) ?? []).filter((record) => !written.includes(record));
+  assert.equal(lost.length, 0, `${lost.length} acknowledged records of a second writer of ${file} are lost`);
+}
+
 async function handOver(node, ...args) {
   const fromMs = performance.now();
   const { status, stdout, stderr } = await node.run(HELPER, ['handover', ...args], 30_000);
@@ -298,13 +321,7 @@ const PROFILE_EVENTS = [
     name: `${role} has a network fault`,
     seconds: 2,
     hits: [role],
-    run: async (scene, seconds) => {
-      await scene[role].cable.cut();
-      await wait(seconds);
-      await scene[role].cable.mend();
-      // TCP retransmits later, and CTDB's timers run on until then.
-      await wait(5);
-    },
+    run: (scene, seconds) => networkFault(scene[role], scene, seconds),
   })),
   {
     name: 'raft leader dies',

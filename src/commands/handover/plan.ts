@@ -1,0 +1,88 @@
+/** Decides whether the lead can be moved, and to which nodes. Changes nothing. */
+import { sleepUntil } from '../../base/clock.ts';
+import { SetupError } from '../../base/errors.ts';
+import { readDaemonState } from '../../ctdb/fence-probe.ts';
+import { type NodeRole, readLeaderRoles } from '../../ctdb/leader-role.ts';
+import { ctdbLeader } from '../../ctdb/leader.ts';
+import { outputOf, runCtdb } from '../../ctdb/tool.ts';
+import type { CommandContext } from '../context.ts';
+
+export type HandoverTools = Pick<CommandContext, 'run' | 'clock' | 'interrupted'>;
+
+export interface Plan {
+  readonly leader: number;
+  /** The nodes that may win the election. Just the leader when it is the node that was asked for. */
+  readonly targets: readonly number[];
+  /** The other nodes whose role is on, and that would take part in the election. */
+  readonly bystanders: readonly number[];
+}
+
+// A recovery takes about a second, so one handover can follow another.
+const RECOVERY_TIMEOUT_MS = 3_000;
+const RECOVERY_POLL_MS = 200;
+
+/** Waits for the end of a recovery; false when it does not come. */
+export async function untilRecovered(
+  { run, clock, interrupted }: HandoverTools,
+  timeoutMs = RECOVERY_TIMEOUT_MS,
+): Promise<boolean> {
+  const deadlineMs = clock.now() + timeoutMs;
+  while ((await readDaemonState(run)) !== 'normal') {
+    if (clock.now() >= deadlineMs || interrupted.aborted) return false;
+    await sleepUntil(clock, clock.now() + RECOVERY_POLL_MS, interrupted);
+  }
+  return true;
+}
+
+/** Why a node cannot take the lead; undefined when it can. */
+function obstacleOf(node: NodeRole): string | undefined {
+  if (node.isDisconnected) return 'is disconnected';
+  if (node.isBanned) return 'is banned';
+  if (node.isStopped) return 'is stopped';
+  if (node.isDisabled) return 'is disabled';
+  if (node.isUnhealthy) return 'is unhealthy';
+  return node.mayLead === true ? undefined : 'has its leader role off';
+}
+
+function chooseTargets(others: readonly NodeRole[], to: number | undefined): number[] {
+  const wanted = others.filter(({ pnn }) => to === undefined || pnn === to);
+  const targets = wanted.filter((node) => obstacleOf(node) === undefined).map(({ pnn }) => pnn);
+  if (targets.length > 0) return targets;
+  const obstacles = wanted.map((node) => `node ${node.pnn} ${obstacleOf(node) ?? ''}`).join(', ');
+  throw new SetupError(
+    'handover-target',
+    obstacles || (to === undefined ? 'there is no other node' : `there is no node ${to}`),
+    'the new leader has to be OK in ctdb status, with its leader role on',
+  );
+}
+
+/** @throws {SetupError} when CTDB or the target is not fit */
+export async function planHandover(to: number | undefined, tools: HandoverTools): Promise<Plan> {
+  const { run } = tools;
+  const [version, leader, nodes] = await Promise.all([
+    runCtdb(run, ['version']).then(outputOf),
+    ctdbLeader(run),
+    readLeaderRoles(run),
+  ]);
+  // Before 4.16 the lock does not decide the election, and the commands have other names.
+  if (version !== undefined && /^4\.(\d|1[0-5])\./.test(version))
+    throw new SetupError('handover-version', `CTDB ${version} is too old`, 'upgrade to 4.16 or later');
+  const notReady = (message: string, remedy = 'see ctdb status, and try again'): SetupError =>
+    new SetupError('handover-ctdb', message, remedy);
+  if (leader.kind === 'silent')
+    throw notReady('ctdbd on this node does not answer', 'run this as root on a node where CTDB runs');
+  if (leader.kind === 'none') throw notReady('CTDB has no leader');
+  if (to === leader.pnn) return { leader: to, targets: [to], bystanders: [] };
+  // An election waits for a silent node until CTDB has given it up.
+  if (nodes === undefined || nodes.some((node) => !node.isDisconnected && node.mayLead === undefined))
+    throw notReady('a connected node does not answer');
+  if (nodes.find(({ pnn }) => pnn === leader.pnn)?.mayLead !== true)
+    throw notReady(`node ${leader.pnn} is giving up the lead already`);
+  const others = nodes.filter(({ pnn }) => pnn !== leader.pnn);
+  const targets = chooseTargets(others, to);
+  // A stopped or banned node stays in recovery mode, whatever the cluster does.
+  const isInactiveHere = nodes.some((node) => node.isThisNode && node.isInactive);
+  if (!isInactiveHere && !(await untilRecovered(tools))) throw notReady('CTDB is in a recovery');
+  const bystanders = others.filter(({ pnn, mayLead }) => mayLead === true && !targets.includes(pnn));
+  return { leader: leader.pnn, targets, bystanders: bystanders.map(({ pnn }) => pnn) };
+}

@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { waitFor } from '../support/wait.ts';
+import { Bed, SHORT } from './support/bed.ts';
+import { HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
+import { Judge } from './support/judge.ts';
+import { sendSignal } from './support/node.ts';
+
+async function handover(node, ...args) {
+  const fromMs = performance.now();
+  const { status, stdout } = await node.run(HELPER, ['handover', '--json', ...args], 30_000);
+  const said = JSON.parse(stdout || '{}');
+  return { status, ...said, id: /\[(\S+)\]$/.exec(said.error)?.[1], tookMs: performance.now() - fromMs };
+}
+
+const mayLead = async (node) => (await node.ctdb('getcapabilities')).includes('LEADER: YES');
+const allMayLead = async ({ nodes }) => (await Promise.all(nodes.map(mayLead))).every(Boolean);
+
+async function assertMoves(ctdb, test) {
+  const leader = await ctdb.allOk();
+  const [here, target] = ctdb.others(leader);
+  const judge = new Judge(ctdb);
+  const { tookMs, ...said } = await handover(here, '--to', String(target.pnn));
+  test.diagnostic(`${(await here.ctdb('version')).trim()}: ${Math.round(tookMs)} ms`);
+  assert.deepEqual(said, {
+    status: 0,
+    state: 'moved',
+    previous_leader: leader.pnn,
+    leader: target.pnn,
+    error: null,
+    id: undefined,
+  });
+  assert.ok(await allMayLead(ctdb));
+  assert.equal(await ctdb.allOk(), target);
+  await judge.assertTidy(target);
+  judge.assertNoComplaint();
+  assert.ok(tookMs < 10_000, `${tookMs} ms`);
+}
+
+void describe('handover', () => {
+  let bed, ctdb;
+
+  before(async () => {
+    bed = await Bed.make({ lockArguments: '--name FSCLUSTER', tunables: { RerecoveryTimeout: 3 } });
+    ({ ctdb } = bed);
+  });
+
+  after(() => bed[Symbol.asyncDispose]());
+
+  void it('moves the lead to the chosen node within 10 s', (test) => assertMoves(ctdb, test));
+
+  void it('changes nothing when there is nothing to do, or the target or etcd is not fit', async () => {
+    const leader = await ctdb.allOk();
+    const [here, target] = ctdb.others(leader);
+    const held = await bed.etcd.keys(LOCK_DIRECTORY);
+    const expect = async (args, ...wanted) => {
+      const { status, state, id } = await handover(here, ...args);
+      assert.deepEqual([status, id ?? state], wanted);
+    };
+    await expect(['--before-stop'], 0, 'unchanged');
+    await expect(['--to', String(leader.pnn)], 0, 'unchanged');
+
+    await target.ctdb('setleaderrole', 'off');
+    await expect(['--to', String(target.pnn)], 1, 'handover-target');
+    assert.equal(await mayLead(target), false);
+    await target.ctdb('setleaderrole', 'on');
+
+    await expect(['--name', 'OTHER'], 1, 'handover-lock');
+    await bed.etcd.etcdctl(['put', `${LOCK_DIRECTORY}abc`, 'waiter']);
+    await expect([], 1, 'handover-lock');
+    await bed.etcd.etcdctl(['del', `${LOCK_DIRECTORY}abc`]);
+    await here.cut('etcd');
+    await expect([], 1, 'net-silent').finally(() => here.reconnect('etcd'));
+
+    assert.deepEqual(await bed.etcd.keys(LOCK_DIRECTORY), held);
+    assert.ok(await allMayLead(ctdb));
+  });
+
+  for (const signal of ['SIGINT', 'SIGKILL'])
+    void it(`restores the roles after ${signal}`, async () => {
+      const leader = await ctdb.allOk();
+      const [here, target] = ctdb.others(leader);
+      const judge = new Judge(ctdb);
+      const running = handover(here, '--to', String(target.pnn));
+      await judge.awaitLine(/^Releasing cluster lock/, [leader]);
+      assert.equal(await mayLead(here), false);
+      sendSignal(
+        here.processes().find(({ command }) => command.startsWith(`${HELPER} handover`)).pid,
+        signal,
+      );
+      const { status, id } = await running;
+      if (signal === 'SIGINT')
+        assert.deepEqual([status, id, await allMayLead(ctdb)], [2, 'handover-interrupted', true]);
+      await waitFor('all nodes may lead', () => allMayLead(ctdb), { everyMs: 500 });
+    });
+
+  void it('--before-stop spares the stop an election, and its recovery is not put off', async () => {
+    const leader = await ctdb.allOk();
+    const judge = new Judge(ctdb);
+    const said = await handover(leader, '--before-stop');
+    assert.equal(said.state, 'moved');
+    await judge.awaitLine(/^Re-?enabling recoveries/, [ctdb.node(said.leader)], 2_000);
+    const stop = new Judge(ctdb);
+    await leader.ctdb('shutdown');
+    assert.equal((await ctdb.allOk(ctdb.others(leader))).pnn, said.leader);
+    assert.deepEqual(stop.lines(/Start election/), []);
+  });
+
+  void it('--before-stop ends by itself when all nodes stop at once', async () => {
+    const stop = async (node) => {
+      const { tookMs } = await handover(node, '--before-stop');
+      await node.run('/usr/bin/ctdb', ['shutdown']);
+      assert.ok(tookMs < 25_000, `${tookMs} ms`);
+    };
+    await Promise.all(ctdb.nodes.map(stop));
+  });
+});
+
+if (!SHORT) {
+  for (const release of ['trixie', 'forky'])
+    void it(`handover moves the lead with the CTDB of ${release}`, async (test) => {
+      await using bed = await Bed.make({ release });
+      await assertMoves(bed.ctdb, test);
+    });
+
+  void it('handover refuses CTDB 4.13', async () => {
+    await using bed = await Bed.make({ release: 'bullseye' });
+    const { status, id } = await handover(bed.ctdb.node(0));
+    assert.deepEqual([status, id], [1, 'handover-version']);
+  });
+}
