@@ -37,8 +37,10 @@ export async function runFence(
   };
   const formerHolder = order.holderPid === undefined ? undefined : { host: hostname(), pid: order.holderPid };
   const watch = new FenceWatch({ run, clock, log, formerHolder });
+  // A machine that needed seconds to start this process needs as long to connect. A former holder has no time to spare.
+  const firstTimeoutMs = Math.max(order.etcdTimeoutMs, formerHolder ? 0 : 4 * process.uptime() * 1_000);
   const ended = new AbortController();
-  void watchHolder(connect, { clock, firstTimeoutMs: order.etcdTimeoutMs, signal: ended.signal }, (view) => {
+  void watchHolder(connect, { clock, firstTimeoutMs, signal: ended.signal }, (view) => {
     watch.update(view);
   });
   await watch.run();
