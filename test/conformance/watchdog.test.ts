@@ -60,6 +60,8 @@ void describe('the watchdog', () => {
       holder.signal(signal);
       await holder.exited();
       await waitFor('the watchdog is gone', () => processState(watchdog) === undefined);
+      if (signal === 'SIGTERM') assert.equal(holder.stderr, '');
+      else assert.match(await waitFor('a line', () => holder.stderr), /^.* \[lost-killed\]\n$/);
     }
   });
 
@@ -104,7 +106,7 @@ void describe('the watchdog', () => {
     await holder.endOfFile(TTL_S * 1_000);
     assert.ok((await cluster.leases()).includes(lease), 'the lease lives on when CTDB sees end of file');
     assert.equal((await holder.exited()).signal, 'SIGKILL');
-    assert.equal(holder.stderr, '');
+    assert.match(await waitFor('a line', () => holder.stderr), /^.* \[lost-watchdog\]\n$/);
   });
 
   const noBash = (bash) => async () => {

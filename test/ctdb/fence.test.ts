@@ -10,6 +10,7 @@ import { Judge } from './support/judge.ts';
 import { sendSignal } from './support/node.ts';
 import {
   assertOnlySideServes,
+  BACK_MS,
   BANNED,
   FENCED,
   FOLLOWER_WINDOW_MS,
@@ -18,7 +19,6 @@ import {
   SHORT_KEEPALIVE,
 } from './support/partition.ts';
 
-const BACK_MS = 30_000;
 const long = SHORT ? () => undefined : it;
 const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
 
@@ -34,7 +34,12 @@ class Partition {
     const made = new Partition();
     made.test = test;
     made.etcd = await startEtcd();
-    made.ctdb = await CtdbCluster.start({ etcd: made.etcd, files: true, lockArguments: '--name FSCLUSTER', ...options });
+    made.ctdb = await CtdbCluster.start({
+      etcd: made.etcd,
+      files: true,
+      lockArguments: '--name FSCLUSTER',
+      ...options,
+    });
     // CTDB 4.13 does not read ctdb.tunables.
     for (const node of made.ctdb.nodes)
       for (const [name, value] of Object.entries(tunables)) await node.ctdb('setvar', name, String(value));
@@ -133,7 +138,10 @@ void describe('with a short keepalive', () => {
     );
     await partition.heal(leader, 'nodes', 'etcd');
   };
-  void it('a lone leader stops when the watchdog kills its holder', killsHolder('SIGSTOP', '[lost-watchdog]'));
+  void it(
+    'a lone leader stops when the watchdog kills its holder',
+    killsHolder('SIGSTOP', '[lost-watchdog]'),
+  );
   long('a lone leader stops when its holder gets SIGKILL', killsHolder('SIGKILL', '[lost-killed]'));
 
   long('a lone leader that may not lead any more stops when the other side takes the lock', async (test) => {
@@ -146,19 +154,25 @@ void describe('with a short keepalive', () => {
     await partition.heal(leader, 'nodes');
   });
 
-  long('a leader whose ctdbd hangs fences nobody else, and stops when it wakes in a partition', async (test) => {
-    await partition.begin(test);
-    const { ctdb, leader, others, judge } = partition;
-    const { pid } = leader.ctdbd();
-    sendSignal(pid, 'SIGSTOP');
-    await judge.awaitLine(RECOVERED, others);
-    await leader.cut('nodes');
-    sendSignal(pid, 'SIGCONT');
-    await judge.awaitLine(BANNED, [leader], 5_000);
-    await assertOnlySideServes(ctdb, others);
-    assert.equal(judge.lines(FENCED).length, 1, judge.lines(FENCED).join('\n'));
-    await partition.heal(leader, 'nodes');
-  });
+  long(
+    'a leader whose ctdbd hangs fences nobody else, and stops when it wakes in a partition',
+    async (test) => {
+      await partition.begin(test);
+      const { ctdb, leader, others, judge } = partition;
+      const { pid } = leader.ctdbd();
+      sendSignal(pid, 'SIGSTOP');
+      await judge.awaitLine(RECOVERED, others, 45_000);
+      await leader.cut('nodes');
+      sendSignal(pid, 'SIGCONT');
+      await judge.awaitLine(BANNED, [leader], 5_000);
+      await assertOnlySideServes(ctdb, others);
+      assert.equal(judge.lines(/\[lost-ctdbd\]$/).length, 1);
+      for (const node of others) assert.deepEqual(node.log.grep(FENCED, judge.since(node)), []);
+      await leader.reconnect('nodes');
+      // CTDB can be quicker than the fence, with its own ban of 300 s.
+      await ctdb.allOk(ctdb.nodes, { unban: true });
+    },
+  );
 });
 
 for (const [name, options, beforeEtcdMs] of [
@@ -189,7 +203,10 @@ long('another node stops within 15 s with the defaults, with and without etcd', 
 });
 
 long('with fence = no, both sides grant one file', async (test) => {
-  await using partition = await Partition.make(test, { tunables: SHORT_KEEPALIVE, settings: { fence: 'no' } });
+  await using partition = await Partition.make(test, {
+    tunables: SHORT_KEEPALIVE,
+    settings: { fence: 'no' },
+  });
   const { ctdb, leader, others, judge } = partition;
   await leader.cut('nodes');
   await judge.awaitLine(RECOVERED, [leader]);

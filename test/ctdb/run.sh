@@ -43,7 +43,9 @@ case $what in
       esac
     done
     if [ $# -eq 0 ]; then set -- test/ctdb/*.test.ts; fi
-    test/ctdb/setup.sh ${CTDB_SETUP_ARGS-} bullseye bookworm trixie forky
+    roots=(bullseye bookworm trixie forky)
+    if [ "${CTDB_TESTS-}" != short ]; then roots=(bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}); fi
+    test/ctdb/setup.sh ${CTDB_SETUP_ARGS-} "${roots[@]}"
     export -f apart run_file
     printf '%s\0' "$@" | xargs -0 -n 1 -P "$jobs" bash -c 'run_file "$1"' bash
     ;;

@@ -6,22 +6,34 @@ import { parseArgs } from 'node:util';
 import { setTimeout as delay } from 'node:timers/promises';
 import { claimsOf, pauses } from './support/claims.ts';
 import { canMeet, EVENTS, together } from './support/events.ts';
+import { FENCED, PARTITIONS } from './support/partition.ts';
 import { Scene } from './support/scene.ts';
 
 // Lets random things happen to a CTDB cluster and its etcd for as long as told, also two at once, while clients write files. Looks
-// whether there ever were two leaders, a record that is gone, a pause or a ban that nothing explains, or a holder that grows.
+// whether there ever were two leaders, two nodes that grant one exclusive file, a record that is gone, a pause, a ban or a
+// fence that nothing explains, or a holder that grows. With `--lock fcntl --only NAME` it shows whether a fault is CTDB's own.
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '10' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
     logs: { type: 'string', default: join(tmpdir(), 'ctdb-soak') },
+    lock: { type: 'string', default: 'ours' },
+    only: { type: 'string' },
     help: { type: 'boolean', default: false },
   },
 });
 if (values.help) {
-  console.log('Usage: npm run soak:ctdb -- [--minutes N] [--seed N] [--logs DIR]');
+  console.log(
+    'Usage: npm run soak:ctdb -- [--minutes N] [--seed N] [--logs DIR] [--lock ours|fcntl] [--only EVENT]',
+  );
   process.exit(0);
+}
+const ALL = [...EVENTS, ...PARTITIONS].filter(({ etcd }) => !etcd || values.lock === 'ours');
+const only = ALL.find(({ name }) => name === values.only);
+if (only?.name !== values.only || !['ours', 'fcntl'].includes(values.lock)) {
+  console.error(`--lock takes ours or fcntl, and --only one of: ${ALL.map(({ name }) => name).join(', ')}`);
+  process.exit(2);
 }
 const minutes = Number(values.minutes);
 const startMs = Date.now();
@@ -71,7 +83,7 @@ function sizeOf(pid) {
   }
 }
 
-await using scene = await Scene.make({ files: true }, random);
+await using scene = await Scene.make({ files: true, lock: values.lock }, random);
 const { ctdb, deaths } = scene;
 console.log(`seed ${values.seed}, ${minutes} minutes`);
 
@@ -87,11 +99,13 @@ const sampling = (async () => {
   }
 })();
 
-// Each event comes once before one comes again; every third meets another one.
+// Each event comes once before one comes again. Every second one is a partition; of the rest, every third meets another.
 let waiting = [];
 function nextEvent() {
-  const isAllowed = ({ moves }) => !(moves && isCalm());
-  if (!waiting.some(isAllowed)) waiting = [...waiting, ...EVENTS];
+  const isPartition = deeds.length % 2 === 0;
+  const deck = ALL.filter((event) => PARTITIONS.includes(event) === isPartition);
+  const isAllowed = (event) => deck.includes(event) && !(event.moves && isCalm());
+  if (!waiting.some(isAllowed)) waiting = [...waiting, ...deck];
   const choice = waiting.filter(isAllowed);
   const event = choice[random(choice.length)];
   waiting.splice(waiting.indexOf(event), 1);
@@ -107,7 +121,7 @@ async function isCured() {
 
 while (Date.now() < endMs) {
   await delay(500 + random(4_000));
-  const event = nextEvent();
+  const event = only ?? nextEvent();
   const seconds = random(1 + event.seconds);
   const deed = { ...event, bans: [], fromMs: Date.now(), toMs: Infinity };
   deeds.push(deed);
@@ -126,7 +140,12 @@ while (Date.now() < endMs) {
     }
   }
   // Two at once can cost a leader the lock while it waits for a silent node.
-  deed.bans = event.isDouble ? ctdb.nodes : event.name.endsWith('is cut off') ? scene.hit : [];
+  deed.bans = event.isDouble
+    ? ctdb.nodes
+    : event.mayBan || event.name.endsWith('is cut off')
+      ? scene.hit
+      : [];
+  deed.hit = scene.hit;
   deed.toMs = Date.now();
 }
 await ctdb.allOk().catch(() => undefined);
@@ -166,6 +185,19 @@ for (const node of ctdb.nodes) {
     if (!isCaused) faults.push(`node ${node.pnn} at ${clock(atMs)}: ${text}`);
   }
 }
+
+/** A node may be fenced when it was out of reach itself, or when etcd was gone together with another node. */
+function explainsFence({ name, hit = [], mayFence }, node, id) {
+  if (mayFence !== undefined) return mayFence(hit.includes(node), id);
+  if (hit.includes(node) && /is cut off|is paused|ctdbd frozen/.test(name)) return true;
+  return id === 'fence-no-etcd' && hit.length > 0 && /etcd (dies|is silent)/.test(name);
+}
+const fences = ctdb.nodes.flatMap((node) => node.log.grep(FENCED).map((line) => ({ node, ...line })));
+for (const { node, atMs, text } of fences) {
+  const deed = deeds.find(({ fromMs, toMs }) => fromMs < atMs && atMs < toMs);
+  if (deed === undefined || !explainsFence(deed, node, `fence-${FENCED.exec(text)[1]}`))
+    faults.push(`needless fence of node ${node.pnn} at ${clock(atMs)}: ${text}`);
+}
 let growth = '';
 for (const [pid, all] of sizes) {
   // The first minute is start-up: first calls, first collections.
@@ -182,7 +214,7 @@ const lengths = gaps.map(({ fromMs, toMs }) => (toMs - fromMs) / 1000).sort((a, 
 const [median = 0, longest = 0] = [lengths[lengths.length >> 1], lengths.at(-1)];
 const elections = ctdb.nodes.flatMap(({ log }) => log.grep(/^Start election/)).length;
 console.log(
-  `${deeds.length} actions, ${elections} elections, ${claims.length} claims, ${gaps.length} pauses`,
+  `${deeds.length} actions, ${elections} elections, ${claims.length} claims, ${gaps.length} pauses, ${fences.length} fences`,
 );
 console.log(`pauses without a leader: median ${median.toFixed(2)} s, longest ${longest.toFixed(2)} s`);
 console.log('longest pauses of clients:');

@@ -110,6 +110,22 @@ void describe('the watchdog process', () => {
     }
   });
 
+  test('kills while the log is full, and writes its line when there is room', async () => {
+    const module = new URL('../../src/process/watchdog.ts', import.meta.url).href;
+    const stalls = `import { spawnWatchdog } from '${module}'; spawnWatchdog(0, '+10', () => {}); process.kill(process.pid, 'SIGSTOP');`;
+    // A pipe takes 64 KiB. Its reader starts when the test sends a line.
+    const script = `exec 3<&0 4>&1; { head -c 65536 /dev/zero; ("$0" -e "$1" 2>&1); echo "status $?" >&4; } | { read _ <&3; tr -d '\\0'; }`;
+    const shell = spawn('bash', ['-c', script, process.execPath, stalls]);
+    let output = '';
+    shell.stdout.on('data', (chunk) => (output += chunk));
+    try {
+      await waitFor('the kill', () => output === 'status 137\n');
+    } finally {
+      shell.stdin.end('\n');
+    }
+    await waitFor('the line', () => output.endsWith('[lost-watchdog]\n'));
+  });
+
   test('shows that it is stopped', async () => {
     await using watched = new Watched();
     assert.equal(watched.watchdog.isStopped(), false);

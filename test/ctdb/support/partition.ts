@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../../support/wait.ts';
 
 export const FENCED = /\[fence-(no-etcd|other-side)\]$/;
@@ -15,6 +16,9 @@ export const SHORT_KEEPALIVE = { KeepaliveInterval: 1, KeepaliveLimit: 3 };
 
 /** How long a node that did not lead may go on after the other side's recovery (docs/safety.md). */
 export const FOLLOWER_WINDOW_MS = 15_000;
+
+/** From the return of the network until a fenced node is back. */
+export const BACK_MS = 30_000;
 
 let files = 0;
 
@@ -50,3 +54,62 @@ export async function assertOnlySideServes(ctdb, side) {
     await waitFor(`node ${node.pnn} has no public address`, hasNone, { withinMs: 10_000, everyMs: 500 });
   }
 }
+
+// With its defaults, CTDB gives a node up within 30 s.
+const SPLIT_S = 30 + FOLLOWER_WINDOW_MS / 1_000;
+
+/** For `seconds`, no two nodes grant one file. */
+async function watchGrants(ctdb, seconds) {
+  for (const endMs = Date.now() + seconds * 1_000; Date.now() < endMs; await delay(1_000)) {
+    const pnns = await nodesThatGrant(ctdb);
+    assert.ok(pnns.length <= 1, `split brain: nodes ${pnns.join()} grant one file`);
+  }
+}
+
+/** An event (events.ts) in which a node loses networks one by one, and gets them back in another order. */
+function partitionEvent(role, networks) {
+  const [splits, losesEtcd] = ['nodes', 'etcd'].map((network) => networks.includes(network));
+  const run = async ({ ctdb, random, [role]: node }, seconds) => {
+    const [whole, cut] = [[...networks], []];
+    const draw = (list) => list.splice(random(list.length), 1)[0];
+    try {
+      while (whole.length > 0) {
+        const network = draw(whole);
+        await node.cut(network);
+        cut.push(network);
+        const lastingS = whole.length > 0 ? random(2) * random(SPLIT_S) : seconds + (splits ? SPLIT_S : 0);
+        console.log(`  node ${node.pnn} loses ${network}, then ${lastingS} s`);
+        await watchGrants(ctdb, lastingS);
+      }
+    } finally {
+      while (cut.length > 0) {
+        await delay(random(3_000));
+        await node.reconnect(draw(cut));
+      }
+    }
+  };
+  return {
+    name: `${role} loses ${networks.join(' and ')}`,
+    seconds: splits ? 10 : 30,
+    hits: [role],
+    moves: role === 'leader',
+    // CTDB bans a node whose lock check fails in one recovery after the other.
+    mayBan: losesEtcd,
+    mayFence: (isHit, id) => {
+      if (!splits) return false;
+      if (role === 'leader') return isHit ? losesEtcd : id === 'fence-other-side';
+      return isHit;
+    },
+    run,
+  };
+}
+
+const NETWORK_SETS = ['nodes', 'etcd', 'clients'].reduce(
+  (sets, network) => [...sets, [network], ...sets.map((set) => [...set, network])],
+  [],
+);
+
+/** Every combination of the three networks, for the leader and for another node. */
+export const PARTITIONS = ['leader', 'other'].flatMap((role) =>
+  NETWORK_SETS.map((set) => partitionEvent(role, set)),
+);
