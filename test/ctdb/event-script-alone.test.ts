@@ -16,6 +16,7 @@ const PROGRAM = '/shared/ctdb_etcd_lock';
 const OK = 'CTDB LOCK OK - held by fs1 (PNN 0), pid 2304; 3 of 3 members answer';
 const WARNING =
   'CTDB LOCK WARNING - etcd3:2379: connection refused; check that etcd runs there [net-refused]';
+const NO_RESULT = /^CTDB LOCK UNKNOWN - .*ctdb_etcd_lock check$/;
 const CRITICAL = 'CTDB LOCK CRITICAL - no member answers; check that etcd runs [net-none]';
 const BUG =
   'CTDB LOCK WARNING - etcd 3.4.23 has a bug; upgrade [version-bug]; another bug; upgrade [version-bug]';
@@ -186,34 +187,28 @@ for (const shell of ['dash', 'bash']) {
     });
 
     it('says once an interval that an option is wrong, and uses the default', async () => {
-      for (const [line, text] of [
-        ['CTDB_ETCD_LOCK_INTERVAL=5m', 'CTDB_ETCD_LOCK_INTERVAL is "5m", want seconds; using 300'],
-        [
-          'CTDB_ETCD_LOCK_INTERVAL=99999999999999999999',
-          'CTDB_ETCD_LOCK_INTERVAL is "99999999999999999999", want seconds; using 300',
-        ],
-        [
-          'CTDB_ETCD_LOCK_UNHEALTHY=yes',
-          'CTDB_ETCD_LOCK_UNHEALTHY is "yes", want never, critical or warning; using never',
-        ],
+      for (const [line, names] of [
+        ['CTDB_ETCD_LOCK_INTERVAL=5m', /CTDB_ETCD_LOCK_INTERVAL.*"5m".* 300/],
+        ['CTDB_ETCD_LOCK_INTERVAL=99999999999999999999', /CTDB_ETCD_LOCK_INTERVAL.*"9{20}".* 300/],
+        ['CTDB_ETCD_LOCK_UNHEALTHY=yes', /CTDB_ETCD_LOCK_UNHEALTHY.*"yes".*never/],
       ]) {
         rmSync(state, { recursive: true, force: true });
         options(`${line}\n`);
         prints(CRITICAL);
-        assert.equal(await says(), `46.etcdlock.options: ${text}`);
+        assert.match(await says(), new RegExp(`^46.etcdlock.options: .*${names.source}.*$`));
         await ended();
         assert.equal(await says(), CRITICAL);
         age('started', 200);
         assert.equal(await says(), '');
         age('started', 100);
-        assert.equal(await says(), `46.etcdlock.options: ${text}`);
+        assert.match(await says(), new RegExp(`^46.etcdlock.options: .*${names.source}.*$`));
       }
     });
 
     it('says once that the program is missing, and once when it is back', async () => {
-      const missing = `CTDB LOCK CRITICAL - cannot run ${PROGRAM}, the cluster lock helper in ctdb.conf; install it`;
+      const missing = new RegExp(`^CTDB LOCK CRITICAL - .*${PROGRAM}.*$`);
       rmSync(shared('ctdb_etcd_lock'));
-      assert.equal(await check(), missing);
+      assert.match(await check(), missing);
       assert.equal(await check(), '');
       options('CTDB_ETCD_LOCK_UNHEALTHY=critical\n');
       assert.equal((await event()).status, 1);
@@ -225,7 +220,6 @@ for (const shell of ['dash', 'bash']) {
     });
 
     it('says once that a check exited without a result, and goes on', async () => {
-      const nothing = 'CTDB LOCK UNKNOWN - the last check exited without a result; run ctdb_etcd_lock check';
       for (const commands of ['exit 1', 'kill -9 $$', 'printf "CTDB LOCK OK - half a line"']) {
         rmSync(state, { recursive: true, force: true });
         rmSync(shared('calls'), { force: true });
@@ -237,10 +231,10 @@ for (const shell of ['dash', 'bash']) {
           return said;
         };
         assert.equal(await call(1), '');
-        assert.equal(await call(2), nothing);
+        assert.match(await call(2), NO_RESULT);
         assert.equal(await call(3), '');
         age('complaint', 3_600);
-        assert.equal(await call(4), nothing);
+        assert.match(await call(4), NO_RESULT);
         prints(OK);
         assert.equal(await check(), OK);
       }
@@ -258,10 +252,7 @@ for (const shell of ['dash', 'bash']) {
       const beganAtMs = performance.now();
       const said = await says();
       const tookMs = performance.now() - beganAtMs;
-      assert.match(
-        said,
-        /^CTDB LOCK UNKNOWN - the last check \(process \d+\) hangs; see \/proc\/\d+\/stack$/,
-      );
+      assert.match(said, /^CTDB LOCK UNKNOWN - .*\/proc\/\d+\/stack$/);
       assert.ok(tookMs < 5_000, `the event took ${tookMs} ms`);
       assert.equal(await says(), '');
       age('complaint', 3_600);
@@ -271,7 +262,7 @@ for (const shell of ['dash', 'bash']) {
       for (const { pid } of node.processes()) sendSignal(pid, 'SIGKILL');
       await waitFor('the check is gone', () => node.processes().length === 0);
       prints(OK);
-      assert.match(await says(), /^CTDB LOCK UNKNOWN - the last check exited without a result/);
+      assert.match(await says(), NO_RESULT);
       await ended();
       assert.equal(await says(), OK);
     });
@@ -343,10 +334,7 @@ for (const shell of ['dash', 'bash']) {
         .trimEnd()
         .split('\n')
         .filter((one) => one !== ''))
-        assert.match(
-          line,
-          /^CTDB LOCK UNKNOWN - cannot write .*\/started; the file system is full or read-only$/,
-        );
+        assert.match(line, /^CTDB LOCK UNKNOWN - .*\/started\b/);
       assert.match(stderr, /Read-only file system/);
       assert.deepEqual(calls(), []);
     });

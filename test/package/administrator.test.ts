@@ -139,7 +139,7 @@ void describe('a new administrator', () => {
     await Promise.all(nodes.map((one) => one.startCtdb()));
     const allOk = () =>
       site.allOk(nodes, async () =>
-        (await site.onNode(node, 'ctdb_etcd_lock status')).output.includes('which agrees'),
+        /"agrees": ?true/.test((await site.onNode(node, 'ctdb_etcd_lock status --json')).output),
       );
     await allOk();
     const holder = async () => (await site.onNode(node, 'ctdb_etcd_lock status --json')).output;

@@ -74,7 +74,7 @@ async function assertChecked(ids) {
 async function status() {
   const { status: state, output: said } = await site.onNode(
     nodes[0] ?? assert.fail(),
-    'ctdb_etcd_lock status',
+    'ctdb_etcd_lock status --json',
   );
   return { state, said };
 }
@@ -95,8 +95,9 @@ async function assertHeldByLeader() {
   const { state, said } = await status();
   assert.equal(state, 0, said);
   const { output } = await site.onNode(nodes[0] ?? assert.fail(), 'ctdb leader');
-  assert.match(said, new RegExp(`^CTDB +leader is node ${output.trim()}, which agrees$`, 'm'));
-  return /^Revision +(\d+)/m.exec(said)?.[1] ?? assert.fail(said);
+  const { ctdb, holder } = JSON.parse(said);
+  assert.deepEqual([ctdb.leader, ctdb.agrees], [Number(output), true]);
+  return holder.create_revision;
 }
 
 /** What is there in v2, which does not list what begins with "_" unless it is asked for by name. */
