@@ -38,7 +38,7 @@ void describe('an error', () => {
       assert.equal(await helper.answer(), '3');
       assert.equal((await helper.exited()).status, 2);
       assert.equal(helper.bytes, '3');
-      assert.match(helper.stderr, /usage: ctdb_etcd_lock/i);
+      assert.match(helper.stderr, /ctdb_etcd_lock .* \[cli-usage\]$/m);
       for (const line of helper.stderrLines) assert.ok(Buffer.byteLength(line) < 1_000);
       assert.deepEqual(await bench.leftovers(), []);
     });

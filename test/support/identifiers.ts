@@ -11,8 +11,8 @@ export function codeOf(patterns, tree = CHECKOUT) {
     .join('\n');
 }
 
-/** Those of `ids` that the code has as a string, or in brackets as at the end of a log line. */
+/** Those of `ids` that the code has as a word of its own, and not as part of a path. */
 export function namedIn(code, ids) {
-  const named = new Set(code.match(/(?<=['"[])[a-z][a-z0-9-]*(?=['"]|\\*\])/g));
+  const named = new Set(code.match(/[\w./-]+/g));
   return ids.filter((id) => named.has(id));
 }

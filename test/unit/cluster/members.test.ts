@@ -181,7 +181,7 @@ void describe('a hedged question', () => {
     await settle();
     stop.abort();
     await settle();
-    assert.equal(kindOf(asked), 'timeout');
+    assert.deepEqual([kindOf(asked), asked.outcome().id], ['timeout', 'net-unwanted']);
     assert.equal(asked.fakes[0].last.abortedBecause, 'unwanted');
     assert.equal(asked.clock.pending, 0);
   });

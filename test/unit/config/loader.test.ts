@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ConfigError } from '../../../src/base/errors.ts';
@@ -101,6 +101,14 @@ test('a secret that others can read is a warning', async () => {
   assert.deepEqual(await warningsOf(write('open', text, 0o644)), ['warn-secret']);
   for (const mode of [0o600, 0o400]) assert.deepEqual(await warningsOf(write('private', text, mode)), []);
   assert.deepEqual(await warningsOf(write('harmless', 'port = 2379', 0o644)), []);
+});
+
+test('a secret that its group can read is a warning, unless the group is root', async () => {
+  const path = write('group', 'host = a\nusername = u\npassword = hunter2\n', 0o640);
+  for (const groupId of process.getuid() === 0 ? [0, 4711] : [process.getgid()]) {
+    chownSync(path, process.getuid(), groupId);
+    assert.deepEqual(await warningsOf(path), groupId === 0 ? [] : ['warn-secret'], `group ${groupId}`);
+  }
 });
 
 test('key, key password and password files are secrets, and a certificate is one that brings its key', async () => {

@@ -395,7 +395,7 @@ void describe('law 9: every contender answers well inside 5 s', () => {
     const stage = new FakeStage(1);
     stage.takeAndHold(new Promise(() => undefined));
     await stage.clock.advanceUntil(() => stage.stdout.length > 0, 4_000);
-    assert.equal(stage.stdout[0], '3');
+    assert.deepEqual([stage.stdout[0], stage.errorIds], ['3', ['take-timeout']]);
     assert.deepEqual(stage.allCalls, []);
   });
 });

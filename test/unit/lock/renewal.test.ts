@@ -72,7 +72,7 @@ void describe('one renewal', () => {
   }
 
   void it('proves nothing when the lease is unknown while its key is there', async () =>
-    await assert.rejects(renew({ ttlMs: 0 }), { kind: 'unproven' }));
+    await assert.rejects(renew({ ttlMs: 0 }), { kind: 'unproven', id: 'etcd-unproven' }));
 
   void it('finds the key gone without a keepalive', async () => {
     const fake = new FakeMember('a:1');

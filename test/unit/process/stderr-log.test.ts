@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { closeSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, constants, openSync, readFileSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { makeStderrLog } from '../../../src/process/stderr-log.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { runChecked, temporaryDirectory } from '../../support/processes.ts';
 
 const directory = await temporaryDirectory('stderr-log');
 
@@ -56,4 +56,19 @@ test('a line fits into CTDB’s buffer, without control characters, and keeps it
   const [line] = linesOf(0, (log) => log.error('net-other', `a\nb\u2028${'é'.repeat(1_000)}`));
   assert.ok(Buffer.byteLength(line) <= 998);
   assert.match(line, /^a b é+\.\.\. \[net-other\]$/);
+});
+
+test('lines that a full pipe does not take are counted, once, before the next line that it takes', async (t) => {
+  const path = join(directory, 'pipe');
+  await runChecked('mkfifo', [path]);
+  const fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
+  t.after(() => closeSync(fd));
+  const buffer = Buffer.alloc(2 ** 21);
+  const drain = () => buffer.toString('utf8', 0, readSync(fd, buffer));
+  const log = makeStderrLog(0, fd);
+  assert.ok(writeSync(fd, buffer) < buffer.length);
+  for (const text of ['a', 'b', 'c']) log.error('net-other', text);
+  drain();
+  for (const text of ['d', 'e']) log.error('net-other', text);
+  assert.match(drain(), /^.*\b3\b.* \[warn-dropped\]\nd \[net-other\]\ne \[net-other\]\n$/);
 });
