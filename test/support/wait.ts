@@ -8,9 +8,11 @@ export async function waitFor(what, look, options = {}) {
   const { withinMs = 10_000, everyMs = 20 } = options;
   const endMs = performance.now() + withinMs;
   for (;;) {
+    // Read first: a look that began in time and came back late says nothing about the end of the time.
+    const isLast = performance.now() > endMs;
     const found = await look();
     if (found !== undefined && found !== null && found !== false) return found;
-    if (performance.now() > endMs) throw new Error(`Waited ${withinMs} ms in vain for this: ${what}`);
+    if (isLast) throw new Error(`Waited ${withinMs} ms in vain for this: ${what}`);
     await delay(everyMs);
   }
 }

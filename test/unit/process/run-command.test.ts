@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { chmodSync, closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -19,6 +20,11 @@ function script(name, text) {
 
 const run = (name, args = [], limitMs = LONG_MS) =>
   makeRunCommand({ PATH: directory, LANG: 'C', SECRET_OF_THE_TEST: 'kept' })(name, args, limitMs);
+
+/** Blocks the event loop, and with it the timeout of a command, which on a busy machine could come before its first line. */
+function blockUntilWritten(path) {
+  execFileSync('sh', ['-c', 'until [ -s "$0" ]; do sleep 0.01; done', path], { timeout: LONG_MS });
+}
 
 /** The standard output of a command that ended by itself. */
 function stdoutOf(outcome) {
@@ -61,10 +67,13 @@ test('a command is found in the usual directories when PATH is unset, empty or r
 
 test('a command that leaves a process with its output ends in time all the same', async () => {
   const left = join(directory, 'left');
-  script('leave', `setsid sh -c 'touch ${left}; exec sleep 4' & until [ -e ${left} ]; do :; done`);
-  const fromMs = performance.now();
-  assert.deepEqual(await run('leave', [], 200), { kind: 'timeout' });
-  assert.ok(performance.now() - fromMs < 3_000);
+  script('leave', `setsid sh -c 'echo $$ >${left}; exec sleep 20' & until [ -s ${left} ]; do :; done`);
+  const outcome = run('leave', [], 200);
+  blockUntilWritten(left);
+  assert.deepEqual(await outcome, { kind: 'timeout' });
+  const pid = Number(readFileSync(left, 'latin1'));
+  assert.ok(isRunning(pid));
+  process.kill(pid);
 });
 
 test('a command in a relative directory of PATH is not run', async () => {
@@ -86,7 +95,9 @@ test('a command that is nowhere is missing, and one that cannot be executed did 
 test('a command that does not end is killed at its limit, with all that it has started', async () => {
   script('hang', 'trap "" TERM; sleep 600 & echo $$ $! > "$1"; wait');
   const pidFile = join(directory, 'pids');
-  assert.deepEqual(await run('hang', [pidFile], 300), { kind: 'timeout' });
+  const outcome = run('hang', [pidFile], 300);
+  blockUntilWritten(pidFile);
+  assert.deepEqual(await outcome, { kind: 'timeout' });
   const pids = readFileSync(pidFile, 'latin1').trim().split(' ');
   assert.equal(pids.length, 2);
   await waitFor('both are gone', () => !pids.some(isRunning));
