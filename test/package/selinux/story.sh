@@ -22,7 +22,7 @@ within() {
   done
 }
 
-pids_of_helper() { pgrep -f '^/usr/libexec/ctdb/ctdb_etcd_lock'; }
+pids_of_helper() { pgrep -f '^/usr/libexec/ctdb/ctdb_etcd_lock$'; }
 pids_of_watchdog() { pgrep -f '^ctdb_etcd_lock-watchdog'; }
 lock_keys() { etcdctl get --prefix /_locks/ --keys-only 2>/dev/null | sed '/^$/d'; }
 is_held() { [ -n "$(lock_keys)" ]; }
@@ -76,6 +76,15 @@ kill -STOP "$frozen"
 check 'the watchdog kills a frozen helper' within 60 is_gone "$frozen"
 check 'CTDB takes the lock anew' within 120 has_changed "$keys"
 let_go
+
+echo 127.0.0.2 >>/etc/ctdb/nodes
+take_and_release 'a second node that is down'
+systemctl stop etcd
+check 'the node fences itself without etcd' within 120 says 'Banning this node for 5 seconds'
+systemctl start etcd
+check 'and comes back with it' within 120 is_ok
+let_go
+echo 127.0.0.1 >/etc/ctdb/nodes
 
 # The name of the host would be another on each node, so the helper takes only one that smb.conf sets.
 printf '[global]\n  netbios name = STORY\n' >/etc/samba/smb.conf
