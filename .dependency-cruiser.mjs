@@ -9,7 +9,8 @@ export const ARROWS = {
   ctdb: ['cli', 'lock', 'process', 'config', 'base'],
   cli: ['config', 'base'],
   inspect: ['ctdb', 'process', 'lock', 'etcd', 'cluster', 'config', 'base'],
-  commands: ['inspect', 'cli', 'ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],
+  bundle: ['ctdb', 'config', 'base'],
+  commands: ['bundle', 'inspect', 'cli', 'ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],
 };
 
 const arrows = Object.entries(ARROWS).map(([folder, targets]) => ({

@@ -136,7 +136,7 @@ function readOption(name: string, spec: OptionSpec, given: readonly OptionToken[
 
 function readOperands(command: CommandName, words: readonly string[]): readonly string[] {
   const { operand }: CommandSpec = COMMANDS[command];
-  if (operand !== undefined && words.length === 0)
+  if (operand !== undefined && !operand.optional && words.length === 0)
     throw new UsageError('cli-command', `Missing argument after ${command}, want ${operand.name}`);
   const extra = words[operand === undefined ? 0 : 1];
   if (extra === undefined || operand?.repeats) return words;

@@ -34,8 +34,8 @@ export interface CommandSpec {
   /** Begins the line about a failure: `Cannot release the lock`. */
   readonly failure: string;
   readonly options: Readonly<Record<string, OptionSpec>>;
-  /** The positional argument: exactly one, or with `repeats` at least one. */
-  readonly operand?: { readonly name: string; readonly repeats?: true };
+  /** The positional argument: exactly one, or with `repeats` at least one. With `optional` it may be left out. */
+  readonly operand?: { readonly name: string; readonly repeats?: true; readonly optional?: true };
   /** What 0, 1 and 2 mean. For every command, 3 means that the output could not be written. */
   readonly exitStatus: string;
   /** Command lines, without the name of the program. */

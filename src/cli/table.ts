@@ -132,6 +132,47 @@ export const COMMANDS = {
     exitStatus: '0 the key was deleted, 1 nothing was changed, 2 the state is unknown',
     examples: ['release', 'release --force'],
   },
+  init: {
+    summary: 'make the certificates and settings for a new cluster',
+    description: `Writes a CA and one private bundle for each node into DIR, for the command join. A NODE is NAME=ADDRESS,
+      with the private IPv4 or IPv6 address of a machine that runs CTDB and an etcd member. Append ,ctdb-only or
+      ,etcd-only if it runs only one of them. Run again on the same DIR, init renews the certificates, and keeps the CA,
+      the cluster ID and every argument that is left out. Needs openssl.`,
+    failure: 'Cannot make the bundles',
+    options: {
+      out: { value: path('DIR'), required: true, help: 'write into DIR, and nowhere else' },
+      name: {
+        value: LOCK_OPTIONS.name.value,
+        help: 'name of the lock, usually the NetBIOS name of the cluster',
+      },
+      profile: {
+        value: { name: 'PROFILE', want: 'default or fast', read: (text: string) => text },
+        help: 'default, or fast: a lost node is given up sooner, also in a short network fault',
+      },
+    },
+    operand: { name: 'NODE', repeats: true, optional: true },
+    exitStatus: '0 the bundles were written, 2 refused or failed',
+    examples: [
+      'init --name FILES --out files a=10.0.0.1 b=10.0.0.2 c=10.0.0.3',
+      'init --out files     # renew the certificates',
+    ],
+  },
+  join: {
+    summary: 'set up etcd and CTDB on this node from its bundle',
+    description: `Installs the certificates from the bundle FILE in /etc/ctdb-etcd, starts the etcd member as
+      ctdb-etcd.service, and configures the helper and CTDB: lock string, tunables, nodes file and handover. Checks
+      everything before it writes, keeps a numbered backup of each file that it changes, and deletes no data. It does not
+      wait for the other nodes, and is safe to repeat.`,
+    failure: 'Cannot join',
+    options: {
+      'dry-run': { help: 'print the steps, and change nothing' },
+      etcd: { value: path('PATH'), help: "run this etcd binary instead of the distribution's" },
+      replace: { help: 'take the place of a dead member in the running cluster' },
+    },
+    operand: { name: 'FILE' },
+    exitStatus: '0 the node is set up, 2 refused or failed',
+    examples: ['join fs1.bundle', 'join --etcd /usr/local/bin/etcd fs1.bundle', 'join --replace fs3.bundle'],
+  },
 } as const satisfies Record<string, CommandSpec>;
 
 export type CommandName = keyof typeof COMMANDS;

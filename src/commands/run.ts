@@ -17,6 +17,8 @@ const MODULES: { readonly [Name in CommandName]: () => Promise<Command<Name>> } 
   status: () => import('./status/status.ts'),
   handover: () => import('./handover/handover.ts'),
   release: () => import('./release/release.ts'),
+  init: () => import('./init/init.ts'),
+  join: () => import('./join/join.ts'),
 };
 
 /** What `main.ts` passes in. The terminal is added here. */

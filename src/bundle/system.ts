@@ -1,0 +1,63 @@
+/** How `init` and `join` change the machine. Every failure is a `SetupError`. */
+import { link, open, rename, rm } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import type { RunCommand } from '../base/command.ts';
+import { errorText, SetupError, systemReason } from '../base/errors.ts';
+import { quote } from '../base/quote.ts';
+
+// systemd gives a service 90 s to stop.
+const PROGRAM_TIMEOUT_MS = 100_000;
+
+/** Runs a program that has to succeed, and resolves to its output. */
+export async function mustRun(run: RunCommand, program: string, ...args: readonly string[]): Promise<string> {
+  const outcome = await run(program, args, PROGRAM_TIMEOUT_MS);
+  if (outcome.kind === 'exited' && outcome.code === 0) return outcome.stdout.trim();
+  if (outcome.kind === 'missing')
+    throw new SetupError('setup-program', `${program} is not installed`, 'install it');
+  const reason =
+    outcome.kind === 'exited' ? outcome.stderr : outcome.kind === 'failed' ? outcome.reason : outcome.kind;
+  const message = `${[program, ...args].join(' ')} failed: ${errorText(reason)}`;
+  throw new SetupError('setup-program', message, 'fix that and repeat the command');
+}
+
+/** Does something with a file or directory, and names it if the system refuses. */
+export async function onPath<T>(path: string, action: () => Promise<T>): Promise<T> {
+  try {
+    return await action();
+  } catch (error) {
+    if (!(error instanceof Error && 'errno' in error)) throw error;
+    const message = `${quote(path)}: ${systemReason(error).reason}`;
+    throw new SetupError('setup-file', message, 'fix that and repeat the command');
+  }
+}
+
+export interface WriteOptions {
+  readonly mode: number;
+  readonly owner?: { readonly uid: number; readonly gid: number };
+  /** Fail if the file exists. */
+  readonly exclusive?: boolean;
+}
+
+/** Writes a file so that a crash leaves either the old content or the new. */
+export function writeAtomically(
+  path: string,
+  content: string | Buffer,
+  options: WriteOptions,
+): Promise<void> {
+  // A fixed name, so that the next run removes what a killed one has left.
+  const temporary = join(dirname(path), `.${basename(path)}.new`);
+  return onPath(path, async () => {
+    await rm(temporary, { force: true });
+    const file = await open(temporary, 'wx', 0o600);
+    try {
+      await file.writeFile(content);
+      if (options.owner !== undefined) await file.chown(options.owner.uid, options.owner.gid);
+      await file.chmod(options.mode);
+      await file.sync();
+      await (options.exclusive === true ? link : rename)(temporary, path);
+    } finally {
+      await file.close();
+      await rm(temporary, { force: true });
+    }
+  });
+}

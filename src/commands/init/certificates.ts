@@ -1,0 +1,119 @@
+/** Issues certificates with openssl(1). */
+import { generateKeyPairSync, randomBytes } from 'node:crypto';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import type { RunCommand } from '../../base/command.ts';
+import { MEMBER_CN, type Node } from '../../bundle/cluster.ts';
+import { mustRun } from '../../bundle/system.ts';
+
+/** Both are PEM. */
+export interface KeyPair {
+  readonly certificate: string;
+  readonly key: string;
+}
+
+interface Request {
+  readonly commonName: string;
+  readonly days: number;
+  /** As in x509v3_config(5). */
+  readonly extensions: readonly string[];
+}
+
+const CA_DAYS = 20 * 365;
+const NODE_DAYS = 5 * 365;
+// The clock of a new node without NTP is often off by a time zone.
+const BACKDATE_MS = 24 * 3_600_000;
+
+const LEAF = [
+  'basicConstraints = critical, CA:false',
+  'keyUsage = critical, digitalSignature',
+  'authorityKeyIdentifier = keyid',
+];
+
+export const CA_REQUEST: Request = {
+  commonName: 'ctdb-etcd CA',
+  days: CA_DAYS,
+  extensions: ['basicConstraints = critical, CA:true', 'keyUsage = critical, keyCertSign, cRLSign'],
+};
+
+export const clientRequest = ({ name }: Node): Request => ({
+  commonName: name,
+  days: NODE_DAYS,
+  extensions: [...LEAF, 'extendedKeyUsage = clientAuth'],
+});
+
+/** A member is also a client of its peers. */
+export const memberRequest = ({ address }: Node): Request => ({
+  commonName: MEMBER_CN,
+  days: NODE_DAYS,
+  extensions: [...LEAF, 'extendedKeyUsage = serverAuth, clientAuth', `subjectAltName = IP:${address}`],
+});
+
+const configOf = ({ commonName, days, extensions }: Request, nowMs: number): string => `[req]
+prompt = no
+distinguished_name = subject
+[subject]
+commonName = ${commonName}
+[ca]
+default_ca = issuer
+[issuer]
+database = index
+serial = serial
+new_certs_dir = .
+private_key = ca-key.pem
+default_md = sha256
+default_startdate = ${new Date(nowMs - BACKDATE_MS).toISOString().replace(/[-:T]|\.\d+/g, '')}
+default_days = ${days}
+policy = policy
+x509_extensions = extensions
+[policy]
+commonName = supplied
+[extensions]
+subjectKeyIdentifier = hash
+${extensions.join('\n')}
+`;
+
+export interface Issuer {
+  readonly run: RunCommand;
+  readonly nowMs: number;
+  /** Where temporary files go. They hold private keys. */
+  readonly directory: string;
+  /** Without it, the certificate is self-signed. */
+  readonly ca?: KeyPair;
+}
+
+/** Makes a key and its certificate. It uses `openssl ca`, because `openssl x509` cannot backdate before OpenSSL 3.4. */
+export async function issue(request: Request, { run, nowMs, directory, ca }: Issuer): Promise<KeyPair> {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  const work = await mkdtemp(resolve(directory, '.openssl-'));
+  const runThere: RunCommand = (program, args, timeoutMs) =>
+    run('sh', ['-c', 'cd "$0" && OPENSSL_CONF=openssl.cnf exec "$@"', work, program, ...args], timeoutMs);
+  try {
+    const files = {
+      'openssl.cnf': configOf(request, nowMs),
+      index: '',
+      serial: `${randomBytes(16).toString('hex')}\n`,
+      'key.pem': key,
+      'ca-key.pem': ca?.key ?? key,
+      'ca.pem': ca?.certificate ?? '',
+    };
+    for (const [name, text] of Object.entries(files))
+      await writeFile(join(work, name), text, { mode: 0o600 });
+    await mustRun(runThere, 'openssl', 'req', '-new', '-key', 'key.pem', '-out', 'request.pem');
+    const signer = ca === undefined ? ['-selfsign'] : ['-cert', 'ca.pem'];
+    const pem = await mustRun(
+      runThere,
+      'openssl',
+      'ca',
+      '-batch',
+      '-notext',
+      '-in',
+      'request.pem',
+      ...signer,
+    );
+    return { certificate: `${pem}\n`, key };
+  } finally {
+    await rm(work, { recursive: true, force: true });
+  }
+}

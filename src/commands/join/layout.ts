@@ -1,0 +1,18 @@
+/** Where `join` puts the member and the certificates. None of these names is one of a distribution's etcd. */
+export const SERVICE = 'ctdb-etcd';
+export const SYSTEMD_DIRECTORY = '/etc/systemd/system';
+export const STATE_DIRECTORY = `/var/lib/${SERVICE}`;
+
+export const FILES = {
+  ca: `/etc/${SERVICE}/ca.pem`,
+  client: `/etc/${SERVICE}/client.pem`,
+  member: `/etc/${SERVICE}/member.pem`,
+  settings: `/etc/${SERVICE}/etcd.env`,
+  bootstrap: `/etc/${SERVICE}/bootstrap.env`,
+  localSettings: `/etc/${SERVICE}/local.env`,
+  etcdctl: `/etc/${SERVICE}/etcdctl.sh`,
+  unit: `${SYSTEMD_DIRECTORY}/${SERVICE}.service`,
+} as const;
+
+/** The first line of a file that belongs to `join` as a whole. */
+export const HEADER = '# Written by ctdb_etcd_lock join, which overwrites changes.';

@@ -1,0 +1,73 @@
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { etcdProgram } from './etcd-cluster.ts';
+import { LATEST_RELEASE } from './etcd-programs.ts';
+import { helperProgram } from './mutex-parent.ts';
+import { childrenOf, run, spawnTied, temporaryDirectory } from './processes.ts';
+
+/** Stand-ins that keep their state in /run. test/systemd has the real programs. */
+const STAND_INS = {
+  systemctl: `[ ! -e /run/hook ] || . /run/hook
+case $1 in
+  show) if [ -e /run/$3.pid ]; then echo ActiveState=active; echo UnitFileState=enabled; else echo ActiveState=inactive; fi ;;
+  is-active) kill -0 $(cat /run/$2.pid) && echo active ;;
+  enable) set -a; . /etc/ctdb-etcd/etcd.env; . /etc/ctdb-etcd/bootstrap.env; . /etc/ctdb-etcd/local.env
+    setsid -w sh -c 'etcd >/run/etcd.log 2>&1 & echo $! >/run/ctdb-etcd.pid' ;;
+  disable | stop) kill -9 $(cat /run/\${!#}.pid); rm /run/\${!#}.pid ;;
+esac`,
+  ctdb: `case $* in
+  *listnodes) sed 's/.*/|0|&|/' /etc/ctdb/nodes ;;
+  *) cat /run/reclock || { echo 'Failed to connect to CTDB daemon' >&2; exit 1; } ;;
+esac`,
+  'ctdb-config': `sed -n "/^\\[[^]]*$/q; s/^\\s*$3 = //p" "\${CTDB_BASE:-/etc/ctdb}/ctdb.conf"`,
+};
+
+const SET_UP = `for d in /etc /var /usr/libexec; do
+  mkdir -p upper$d work$d
+  mount -t overlay -o lowerdir=$d,upperdir=$PWD/upper$d,workdir=$PWD/work$d overlay $d
+done
+mount -t tmpfs tmpfs /run
+rm -rf /etc/ctdb /etc/ctdb-etcd /var/lib/ctdb-etcd /usr/libexec/ctdb
+mkdir -p /run/systemd/system /run/bin /etc/ctdb /usr/libexec/ctdb
+ln -s "$1" /usr/libexec/ctdb/ctdb_etcd_lock
+touch /run/bin/etcd
+mount --bind "$2" /run/bin/etcd
+ip link set lo up
+ip address add "$3" dev lo
+echo ready
+while :; do sleep 1000; done`;
+
+/** A node for `join`: namespaces with one address, a real etcd, and copies of the directories that it writes to. */
+export async function makeSandbox(address) {
+  const directory = await temporaryDirectory('join');
+  mkdirSync(join(directory, 'bin'));
+  for (const [name, body] of Object.entries(STAND_INS))
+    writeFileSync(join(directory, 'bin', name), `#!/bin/bash\n${body}\n`, { mode: 0o755 });
+  const etcd = etcdProgram(LATEST_RELEASE, 'etcd');
+  const namespaces = ['--mount', '--net', '--pid'];
+  const setUp = ['bash', '-ec', SET_UP, 'bash', helperProgram(), etcd, address];
+  const keeper = spawnTied('unshare', [...namespaces, '--kill-child', '--mount-proc', ...setUp], {
+    cwd: directory,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  await once(keeper.stdout, 'readable');
+  if (keeper.stdout.read() === null) throw new Error('Cannot set the sandbox up');
+  const enter = [...namespaces, '--target', String(childrenOf(keeper.pid)[0]), '--wd'];
+  const PATH = `${directory}/bin:/run/bin:/usr/libexec/ctdb:${dirname(etcd)}:${process.env.PATH}`;
+
+  const attempt = (script) =>
+    run('nsenter', [...enter, 'bash', '-ec', script], { env: { PATH }, limitMs: 90_000 });
+  const must = async (script) => {
+    const { status, stdout, stderr } = await attempt(script);
+    if (status !== 0) throw new Error(`${script}\n${stdout}${stderr}`);
+    return stdout;
+  };
+  return {
+    try: attempt,
+    run: must,
+    /** Mode, owner and checksum of every file that was written below /etc. */
+    files: () => must("find upper/etc -type f -printf '%m %u:%g ' -exec md5sum {} ';' | sort -k4"),
+    [Symbol.dispose]: () => keeper.kill('SIGKILL'),
+  };
+}
