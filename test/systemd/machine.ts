@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { appendFileSync, copyFileSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
+import { basename, join } from 'node:path';
+import { childrenOf, run, runChecked, spawnTied, temporaryDirectory } from '../support/processes.ts';
+import { waitFor } from '../support/wait.ts';
+
+const ROOTS = join(import.meta.dirname, '../../.cache/systemd');
+const OWN_CGROUP = join('/sys/fs/cgroup', /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))[1]);
+const PATIENCE = { withinMs: 180_000, everyMs: 250 };
+
+const ip = (words) => runChecked('ip', words.split(' '));
+
+/** A Debian system with systemd and an unconfigured ctdb, in a container on the bridge of run.sh. */
+export class Machine {
+  #container;
+  #exited;
+  #initPid;
+
+  constructor(name, address, directory) {
+    Object.assign(this, { name, address, directory, root: join(directory, 'root') });
+  }
+
+  static async create(release, name, address) {
+    const machine = new Machine(name, address, await temporaryDirectory(name));
+    const { directory, root } = machine;
+    for (const part of ['root', 'upper', 'work']) mkdirSync(join(directory, part));
+    const layers = `lowerdir=${ROOTS}/${release},upperdir=${directory}/upper,workdir=${directory}/work`;
+    await runChecked('mount', ['-t', 'overlay', '-o', layers, 'overlay', root]);
+    writeFileSync(join(root, 'etc/hostname'), `${name}\n`);
+    writeFileSync(join(root, 'etc/hosts'), `127.0.0.1 localhost ${name}\n`);
+    writeFileSync(join(root, 'etc/resolv.conf'), '');
+    // A container may not use realtime scheduling.
+    appendFileSync(join(root, 'etc/ctdb/ctdb.conf'), '\n[legacy]\n\trealtime scheduling = false\n');
+    await ip(`netns add ${name}`);
+    await ip(`link add ${name} up master hub type veth peer name eth0 netns ${name}`);
+    for (const link of ['lo', 'eth0']) await ip(`-n ${name} link set ${link} up`);
+    await machine.setAddress('add');
+    await machine.boot();
+    return machine;
+  }
+
+  /** @param change `add` or `delete` */
+  setAddress(change) {
+    return ip(`-n ${this.name} address ${change} ${this.address}/${isIPv6(this.address) ? 64 : 24} dev eth0`);
+  }
+
+  /** Resolves when systemd begins to start services. */
+  async boot() {
+    const cgroup = join(OWN_CGROUP, basename(this.directory));
+    const logFile = join(this.directory, 'console');
+    const log = openSync(logFile, 'a');
+    const args = [this.name, this.root, cgroup];
+    this.#container = spawnTied(join(import.meta.dirname, 'boot.sh'), args, { stdio: ['ignore', log, log] });
+    this.#exited = once(this.#container, 'exit').then(() => run('find', [cgroup, '-type', 'd', '-delete']));
+    const hasBooted = async () => {
+      assert.equal(this.#container.exitCode, null, readFileSync(logFile, 'utf8'));
+      const [pid] = childrenOf(this.#container.pid);
+      if ((await run('cat', [`/proc/${pid}/comm`])).stdout !== 'systemd\n') return false;
+      this.#initPid = pid;
+      return (await this.try('systemctl is-active basic.target')).status === 0;
+    };
+    await waitFor(`${this.name} has booted`, hasBooted, PATIENCE);
+  }
+
+  /** An orderly shutdown. */
+  async shutDown() {
+    this.#container.kill('SIGTERM');
+    await this.#exited;
+  }
+
+  /** The machine loses its network, its power and its disk. */
+  async destroy() {
+    await ip(`link delete ${this.name}`);
+    for (const pid of childrenOf(this.#container.pid)) process.kill(pid, 'SIGKILL');
+    await this.#exited;
+    await ip(`netns delete ${this.name}`);
+    await runChecked('umount', ['--lazy', this.root], { limitMs: PATIENCE.withinMs });
+  }
+
+  /** Runs commands as root in /root, until one fails. */
+  async try(script) {
+    const args = ['--all', '--target', String(this.#initPid), 'bash', '-ec', `cd /root\n${script}`];
+    const env = { PATH: '/usr/local/bin:/usr/sbin:/usr/bin', DEBIAN_FRONTEND: 'noninteractive' };
+    const { status, stdout, stderr } = await run('nsenter', args, { env, limitMs: PATIENCE.withinMs });
+    return { status, output: stdout + stderr };
+  }
+
+  /** Runs commands that have to succeed, and resolves to their output. */
+  async run(script) {
+    const { status, output } = await this.try(script);
+    assert.equal(status, 0, `${this.name}: ${script}\n${output}`);
+    return output;
+  }
+
+  /** Repeats commands until they succeed. */
+  async until(script, withinMs = 120_000) {
+    let last;
+    const succeeds = async () => (last = await this.try(script)).status === 0;
+    await waitFor(script, succeeds, { withinMs, everyMs: 1_000 }).catch(async (error) => {
+      const { output } = await this.try('for u in ctdb ctdb-etcd; do journalctl -n 30 -u $u; done');
+      assert.fail(`${this.name}: ${error.message}\n${last.output}\n${output}`);
+    });
+    return last.output;
+  }
+
+  /** Copies a file into /root. */
+  receive(file) {
+    copyFileSync(file, join(this.root, 'root', basename(file)));
+  }
+}
