@@ -6,6 +6,7 @@ import { after, before, test } from 'node:test';
 import { runAdmin } from '../support/admin-command.ts';
 import { EtcdCluster, etcdProgram } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
+import { CERTIFY, MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 
@@ -46,10 +47,8 @@ before(async () => (directory = await temporaryDirectory('recipes')));
 after(async () => await Promise.all(clusters.map((cluster) => cluster.stop())));
 
 test('the recipes make an etcd with TLS and logins on which check finds nothing', async () => {
-  const [authority, users, look, client] = ['authority', 'users', 'look', 'client'].map((name) =>
-    pageBlock(`sh ${name}`),
-  );
-  await shell(here(authority));
+  const [users, look] = [pageBlock('sh users'), pageBlock('sh look')];
+  await shell(here(MAKE_CERTIFICATES));
   await copyFile(join(directory, 'ca.pem'), join(directory, 'etcd-ca.pem'));
   const [caFile, certFile, keyFile] = ['ca.pem', 'etcd1.pem', 'etcd1-key.pem'].map((name) =>
     join(directory, name),
@@ -63,9 +62,7 @@ test('the recipes make an etcd with TLS and logins on which check finds nothing'
   await chmod(join(directory, 'etcd-password'), 0o600);
   await checkWith(pageBlock('ini password'), cluster);
 
-  // The function of the first block is needed again, without making a new authority.
-  const certify = /^certify\(\)[\s\S]*?^\}$/m.exec(authority)?.[0] ?? '';
-  await shell(here(`${certify}\n${client}`));
+  await shell(`${CERTIFY}\ncertify ctdb extendedKeyUsage=clientAuth`);
   await copyFile(join(directory, 'ctdb.pem'), join(directory, 'etcd-client.pem'));
   await copyFile(join(directory, 'ctdb-key.pem'), join(directory, 'etcd-client-key.pem'));
   await chmod(join(directory, 'etcd-client-key.pem'), 0o600);

@@ -5,6 +5,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { GUIDE_IDS } from '../support/failure-guide.ts';
+import { MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { waitFor } from '../support/wait.ts';
 import { built, DEB } from './built.ts';
@@ -35,8 +36,8 @@ void describe('a new administrator', () => {
   });
   after(() => site[Symbol.asyncDispose]());
 
-  test('makes an etcd with TLS and logins by the recipes', async () => {
-    await site.admin(pageBlock('sh authority'));
+  test('enables authentication on an etcd with TLS by the recipe', async () => {
+    await site.admin(MAKE_CERTIFICATES);
     await site.startMembers();
     await site.admin(pageBlock('sh users'));
     writeFileSync(join(site.directory, 'auth-is-on'), '');

@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import assert from 'node:assert/strict';
-import { pageBlock } from '../support/page-blocks.ts';
+import { CERTIFY } from '../support/existing-etcd.ts';
 
 async function type({ site, node }, command) {
   const { status, output } = await site.onNode(node, command);
@@ -44,11 +44,10 @@ function copying(says, file, path, mode) {
   };
 }
 
-/** As the recipe makes it, good for `days`; etcd reads it again at each connection. */
+/** Valid for `days`; etcd reads it again at each connection. */
 function certificateOfEtcd2(days) {
-  const [certify] = /^certify\(\)[^]*?^\}$/m.exec(pageBlock('sh authority'));
   const names = 'subjectAltName=DNS:etcd2.example.com,IP:192.0.2.12';
-  return `${certify.replace('-days 825', `-days ${days}`)}\ncertify etcd2 "${names}\nextendedKeyUsage=serverAuth,clientAuth"`;
+  return `${CERTIFY.replace('-days 825', `-days ${days}`)}\ncertify etcd2 "${names}\nextendedKeyUsage=serverAuth,clientAuth"`;
 }
 
 const CA_AND_KEY = /^(?=.*CN=etcd).*ca_cert/;

@@ -5,6 +5,7 @@ import { parseEnv } from 'node:util';
 import { Cable, makeHub, removeHub } from '../ctdb/support/hub.ts';
 import { CtdbNode } from '../ctdb/support/node.ts';
 import { etcdProgram } from '../support/etcd-cluster.ts';
+import { PLAIN_MEMBER, TLS_MEMBER } from '../support/existing-etcd.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { run, runChecked, spawnTied, temporaryDirectory } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
@@ -80,7 +81,7 @@ export class Site {
     });
   }
 
-  /** Starts these members, or all, as the page says, with `more` after the settings of the page. */
+  /** Starts these members, or all, with `more` after their settings. */
   async startMembers(which = MEMBERS, more = '') {
     for (const i of which) await this.#startMember(i, more);
     await waitFor(
@@ -109,10 +110,10 @@ export class Site {
     child.stdin?.write('\n');
   }
 
-  /** The variables of the page for member `i`, and `more`. They are also in the file `etcd${i}.conf`. */
+  /** The variables for member `i`, and `more`. They are also in the file `etcd${i}.conf`. */
   #settingsOf(i, more) {
     const hasTls = this.#way === 'with TLS';
-    const page = pageBlock(hasTls ? 'ini member' : 'ini plain')
+    const page = (hasTls ? TLS_MEMBER : PLAIN_MEMBER)
       .replace(
         /^(ETCD_(?:NAME|LISTEN|ADVERTISE|INITIAL_ADVERTISE|CERT|KEY|PEER_CERT|PEER_KEY).*)$/gm,
         (line) => forMember(line, i),
@@ -131,7 +132,10 @@ export class Site {
 
   /** The commands that restore the data of member `i`, as they are on its machine. */
   restoreCommand(i) {
-    return pageBlock('sh restore').replace('/etc/default/etcd', `${this.directory}/etcd${i}.conf`);
+    return `. ./etcd${i}.conf; rm -r "$ETCD_DATA_DIR"
+      etcdctl snapshot restore backup.db --name="$ETCD_NAME" --data-dir="$ETCD_DATA_DIR" \\
+        --initial-advertise-peer-urls="$ETCD_INITIAL_ADVERTISE_PEER_URLS" \\
+        --initial-cluster="$ETCD_INITIAL_CLUSTER" --initial-cluster-token="$ETCD_INITIAL_CLUSTER_TOKEN"`;
   }
 
   async #plug({ pid = 0 }, address) {
