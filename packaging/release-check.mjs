@@ -1,5 +1,6 @@
-// Compares what names the version of a release: the sources, what is built in dist/, and the tag on HEAD. Ends with 0 when all
-// agree, also without a tag on HEAD, and with 1 otherwise. CONTRIBUTING.md says how a release is made.
+// Compares what names the version of a release: the sources, what is built in dist/, and the tag on HEAD, if any. Also asks the
+// npm registry whether the built-in Node.js is the latest of its major release, because no distribution updates it for us.
+// Exits with 1 when anything differs. CONTRIBUTING.md says how a release is made.
 //
 // Usage: npm run release:check [-- --root DIR]
 //   --root: another checkout than this one
@@ -17,7 +18,22 @@ const output = (program, ...args) =>
   execFileSync(program, args, { cwd: values.root, encoding: 'utf8' }).trim();
 const find = (text, pattern) => pattern.exec(text)?.[1] ?? 'none';
 
-const { version } = JSON.parse(read('package.json'));
+/** The highest published version of a package within the major release of `pinned`. */
+function latestOf(name, pinned) {
+  const major = new RegExp(`^${parseInt(pinned)}\\.\\d+\\.\\d+$`);
+  try {
+    const versions = JSON.parse(output('npm', 'view', name, 'versions', '--json'));
+    const byNumber = (a, b) => a.localeCompare(b, 'en', { numeric: true });
+    return versions
+      .filter((one) => major.test(one))
+      .sort(byNumber)
+      .at(-1);
+  } catch {
+    return 'the latest, but "npm view" failed';
+  }
+}
+
+const { version, optionalDependencies: runtimes } = JSON.parse(read('package.json'));
 const commit = output('git', 'rev-parse', '--short=12', 'HEAD');
 const day = find(read('CHANGELOG.md'), /^## \S+ \((\S+)\)$/m);
 const dayOf = (text) => new Date(`${text.slice(0, 16)} UTC`).toISOString().slice(0, 10);
@@ -46,6 +62,7 @@ const packages = readdirSync(join(values.root, 'dist')).filter((name) =>
 for (const name of packages) found.push([`dist/${name}`, find(name, /[_-](\d[^-]*?)(?:-|\.tar)/), version]);
 for (const tag of output('git', 'tag', '--points-at', 'HEAD', 'v[0-9]*').split('\n').filter(Boolean))
   found.push(['the tag of HEAD', tag, `v${version}`]);
+for (const [name, pinned] of Object.entries(runtimes)) found.push([name, pinned, latestOf(name, pinned)]);
 
 for (const [place, is, want] of found) {
   console.log(is === want ? `${place}: ${is}` : `${place}: ${is}, want ${want}`);
