@@ -23,7 +23,7 @@ const REFUSED = 'the member wants a client certificate, or another one ($1)';
 type Row = readonly [words: RegExp, EtcdErrorKind, id: string, message?: string | undefined, remedy?: string];
 
 /** The first row that fits counts. */
-const MEANINGS: readonly Row[] = [
+export const MEANINGS: readonly Row[] = [
   // etcd's own errors (api/v3rpc/rpctypes/error.go). Their texts are the same in all releases, their codes are not.
   [/requested lease not found/, 'leaseNotFound', 'etcd-lease', 'lease not found'],
   [/lease already exists/, 'leaseExists', 'etcd-lease', 'lease already exists'],
@@ -36,9 +36,14 @@ const MEANINGS: readonly Row[] = [
   [/space exceeded/, 'noSpace', 'etcd-full', "etcd's database is full (alarm NOSPACE)", CHECK],
   [/corrupt cluster/, 'rejected', 'etcd-corrupt', "etcd's data is corrupt (alarm CORRUPT)", CHECK],
   [/too large lease TTL/, 'rejected', 'etcd-ttl', undefined, 'lower lock_ttl'],
-  [/invalid auth token|auth store is old/, 'unavailable', 'auth-passing', 'the login is no longer valid'],
+  [
+    /invalid auth token|auth store is old/,
+    'unavailable',
+    'auth-passing',
+    'the auth token is no longer valid',
+  ],
   [/authentication failed/, 'auth', 'auth-wrong', 'wrong user name or password', CHECK],
-  [/user name is empty/, 'auth', 'auth-wanted', 'the member wants a login', LOGIN],
+  [/user name is empty/, 'auth', 'auth-wanted', 'the member requires authentication', LOGIN],
   [/^7 |etcdserver: (permission|user name not)/, 'permission', 'auth-permission', 'permission denied', GRANT],
 
   // The files of the configuration.
@@ -72,7 +77,7 @@ const MEANINGS: readonly Row[] = [
     /certificate has expired/,
     'tls',
     'tls-expired',
-    "the member's certificate or its authority's has expired",
+    "the member's certificate or its CA's has expired",
     CHECK,
   ],
   [
@@ -82,7 +87,7 @@ const MEANINGS: readonly Row[] = [
     "the member's certificate is not yet valid",
     "correct this host's clock",
   ],
-  [/self.signed|unable to (verify|get)/, 'tls', 'tls-authority', "the member's authority is unknown", CHECK],
+  [/self.signed|unable to (verify|get)/, 'tls', 'tls-authority', "the member's CA is unknown", CHECK],
   [/altnames/, 'tls', 'tls-name', "the member's certificate is for another name", CHECK],
   [
     /([a-z]+ certificate )?purpose|invalid CA|path length/i,
