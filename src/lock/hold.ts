@@ -62,7 +62,7 @@ export async function hold(
 
   const untilDeleted: Watcher = async (signal) => {
     await watchForLoss(held, renewals, tools, signal);
-    return { kind: 'keyLost', how: 'the key was deleted, or its lease ended' };
+    return { kind: 'keyLost', how: 'the key was deleted, or its lease expired' };
   };
 
   const watchers: Watcher[] = [

@@ -20,7 +20,8 @@ interface Proofs {
  *   two watches.
  * - The name of the key is unique to this helper, so any deletion means that the lock is lost.
  * - The watch is opened again when it breaks, or when another member becomes the preferred one.
- * - A write to the key by another client makes the next renewal come at once.
+ * - A write to the key by another client makes the next renewal come at once. So does a broken watch: its member may be
+ *   gone, or its revision compacted, and the renewal finds a working member and a current revision for the next one.
  */
 export async function watchForLoss(
   held: Pick<HeldKey, 'key'>,
@@ -47,6 +48,7 @@ export async function watchForLoss(
       },
       onEnd: (reason) => {
         log.detail('info-watch', () => `Watch on ${member.endpoint} ended: ${reason}`);
+        proofs.renewNow();
         finish();
       },
     });

@@ -63,7 +63,7 @@ export class RenewalLoop {
     return this.#provenRevision;
   }
 
-  /** Makes the next renewal come at once, because another client has written the key. */
+  /** Makes the next renewal come at once, because the key was written or its watch has broken. */
   renewNow(): void {
     this.#wake();
   }

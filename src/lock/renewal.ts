@@ -57,7 +57,7 @@ export async function renewOn(
   const sentAtMs = proof?.sentAtMs ?? clock.now();
   const confirmed = proof?.confirmed ?? (await member.confirmKey(held.key, held.createRevision, call));
   const { found } = confirmed;
-  if (found === null) return { kind: 'keyLost', how: 'the key was deleted, or its lease ended' };
+  if (found === null) return { kind: 'keyLost', how: 'the key was deleted, or its lease expired' };
   if (found.createRevision !== held.createRevision || found.leaseId !== held.leaseId) {
     return { kind: 'keyLost', how: 'another client replaced the key' };
   }

@@ -97,6 +97,14 @@ void describe('a holder', () => {
     assert.deepEqual(stage.stdout, ['0']);
   });
 
+  void it('renews at once when the watch breaks, so that the next watch starts after a compaction', async () => {
+    const { stage, etcd } = await stageThatHolds();
+    etcd.revision = 40n;
+    stage.fake.watches[0].onEnd('compacted');
+    await stage.clock.advance(510);
+    assert.equal(stage.fake.watches[1]?.fromRevision, 41n);
+  });
+
   void it('watches where answers come from', async () => {
     const { stage, etcd } = await stageThatHolds(2);
     const [first, second] = stage.fakes;
