@@ -3,6 +3,9 @@ import { EtcdError } from '../base/errors.ts';
 import type { AbortReason, CallOptions, Member } from './member.ts';
 import { asEtcdError, meaningOf, silence, summary } from './member-failures.ts';
 
+// A member that has refused is asked again while the call waits for the others: one damaged record fails TLS, too.
+const REFUSAL_RETRY_MS = 500;
+
 /** The part of a member that a call needs. */
 export type Callable = Pick<Member, 'endpoint' | 'close' | 'waitsFor'>;
 
@@ -10,6 +13,8 @@ export type Callable = Pick<Member, 'endpoint' | 'close' | 'waitsFor'>;
 export interface CallTiming {
   /** Timeout of one attempt on one member. */
   readonly attemptMs: number;
+  /** With a distant deadline, an attempt gets a quarter of the time left, up to this. */
+  readonly longestAttemptMs?: number;
   /** Timeout of one attempt in which the member checks a password; `attemptMs` when undefined. */
   readonly loginMs?: number;
   /** From the start of one attempt until the next member is asked as well. */
@@ -53,8 +58,6 @@ interface Candidate<M> {
   tries: number;
   /** Not asked before this instant, on the scale of `Clock.now()`. */
   notBeforeMs: number;
-  /** True when the member can never serve this call: wrong certificate, wrong cluster, not etcd. */
-  isRuledOut: boolean;
   attempt: Attempt | undefined;
   /** Of the last attempt that failed. */
   failure: EtcdError | undefined;
@@ -69,8 +72,8 @@ interface Candidate<M> {
  */
 export class HedgedCall<M extends Callable, T> {
   /**
-   * The response. Rejects with an `EtcdError`: at once when the cluster as a whole refuses, or when no member can ever
-   * serve it; at `deadlineMs` with the last failure of each member; with kind `timeout` when the signal is aborted.
+   * The response. Rejects with an `EtcdError`: at once when the cluster as a whole refuses, or when each member has
+   * refused; at `deadlineMs` with the last failure of each member; with kind `timeout` when the signal is aborted.
    */
   readonly response: Promise<T>;
   readonly #send: Send<M, T>;
@@ -98,7 +101,6 @@ export class HedgedCall<M extends Callable, T> {
       member,
       tries: 0,
       notBeforeMs: -Infinity,
-      isRuledOut: false,
       attempt: undefined,
       failure: undefined,
     }));
@@ -111,13 +113,15 @@ export class HedgedCall<M extends Callable, T> {
     if (this.#isSettled) return;
     this.#stopTimer();
     const { deadlineMs, signal } = this.#options;
-    const possible = this.#candidates.filter((candidate) => !candidate.isRuledOut);
-    if (nowMs >= deadlineMs || possible.length === 0) {
+    const isRefused = this.#candidates.every(
+      ({ failure }) => failure && meaningOf(failure.kind) === 'refusal',
+    );
+    if (nowMs >= deadlineMs || isRefused) {
       this.#fail(summary(this.#candidates.map((candidate) => this.#failureOf(candidate, nowMs))));
       return;
     }
-    const idle = possible.filter((candidate) => candidate.attempt === undefined);
-    const isBusy = idle.length < possible.length;
+    const idle = this.#candidates.filter((candidate) => candidate.attempt === undefined);
+    const isBusy = idle.length < this.#candidates.length;
     if (signal?.aborted === true) {
       if (isBusy) this.#wakeAt(deadlineMs);
       else this.#endUnwanted();
@@ -145,7 +149,8 @@ export class HedgedCall<M extends Callable, T> {
 
   #start(candidate: Candidate<M>, nowMs: number): void {
     const { clock, timing, deadlineMs } = this.#options;
-    const endsAtMs = Math.min(nowMs + timing.attemptMs, deadlineMs);
+    const shareMs = Math.min((deadlineMs - nowMs) / 4, timing.longestAttemptMs ?? 0);
+    const endsAtMs = Math.min(nowMs + Math.max(timing.attemptMs, shareMs), deadlineMs);
     const attempt: Attempt = {
       controller: new AbortController(),
       startedAtMs: nowMs,
@@ -203,8 +208,7 @@ export class HedgedCall<M extends Callable, T> {
       this.#fail(error);
       return;
     }
-    candidate.isRuledOut = meaning === 'ruleOut';
-    candidate.notBeforeMs = clock.now() + timing.retryDelayMs;
+    candidate.notBeforeMs = clock.now() + (meaning === 'refusal' ? REFUSAL_RETRY_MS : timing.retryDelayMs);
     this.#hedgeAtMs = -Infinity; // after a failure the next member is asked without the hedge delay
     this.#step();
   }

@@ -2,9 +2,10 @@ import { EtcdError, type EtcdErrorKind } from '../base/errors.ts';
 import type { Obstacle } from './member.ts';
 
 /**
- * What the failure of one member means for a hedged call: retry it, go on with the other members only, or fail the call.
+ * What the failure of one member means for a hedged call. `retry`: it is likely to pass. `refusal`: it is likely to last,
+ * but says nothing about the other members. `final`: it is the response of the whole cluster.
  */
-export function meaningOf(kind: EtcdErrorKind): 'retry' | 'ruleOut' | 'final' {
+export function meaningOf(kind: EtcdErrorKind): 'retry' | 'refusal' | 'final' {
   switch (kind) {
     case 'unavailable':
     case 'timeout':
@@ -16,16 +17,21 @@ export function meaningOf(kind: EtcdErrorKind): 'retry' | 'ruleOut' | 'final' {
     case 'wrongCluster':
     case 'notEtcd':
     case 'proxy':
-      return 'ruleOut';
-    case 'otherStore':
     case 'auth':
     case 'permission':
+      return 'refusal';
+    case 'otherStore':
     case 'noSpace':
     case 'rejected':
     case 'leaseNotFound':
     case 'leaseExists':
       return 'final';
   }
+}
+
+/** True for a failure of the connection or of the member behind it. False for a working member's response. */
+export function needsNewConnection(kind: EtcdErrorKind): boolean {
+  return ['unavailable', 'timeout', 'noLeader', 'tls', 'notEtcd', 'unknown'].includes(kind);
 }
 
 export function asEtcdError(error: unknown, endpoint: string): EtcdError {
@@ -54,7 +60,7 @@ export function silence(endpoint: string, silentMs: number, obstacle?: Obstacle)
       return new EtcdError(
         'timeout',
         endpoint,
-        `no answer to the login ${within}`,
+        `no answer to the authentication request ${within}`,
         'check the load of the member and its --bcrypt-cost, and set the password again after you lower the cost',
         'auth-slow',
       );
@@ -70,7 +76,16 @@ export function silence(endpoint: string, silentMs: number, obstacle?: Obstacle)
 
 // From the kind that tells an administrator most. The error for all members takes its kind and remedy from the first of
 // these.
-const TELLING: readonly EtcdErrorKind[] = ['wrongCluster', 'proxy', 'tls', 'notEtcd', 'noLeader', 'unproven'];
+const TELLING: readonly EtcdErrorKind[] = [
+  'wrongCluster',
+  'proxy',
+  'auth',
+  'permission',
+  'tls',
+  'notEtcd',
+  'noLeader',
+  'unproven',
+];
 
 /** One error for all members: `a:2379: connection refused; b:2379: no answer within 1.5 s`. */
 export function summary(failures: readonly EtcdError[]): EtcdError {

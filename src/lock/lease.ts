@@ -75,7 +75,7 @@ export class LeaseSession {
         const kind = error instanceof EtcdError ? error.kind : 'unknown';
         // An earlier try was carried out, with the TTL that was asked for or a longer one.
         if (kind === 'leaseExists') return this.#timing.ttlMs;
-        if (meaningOf(kind) !== 'final') {
+        if (meaningOf(kind) !== 'final' && kind !== 'auth' && kind !== 'permission') {
           this.#hasUnknownGrant = true;
           this.#lateGrantsUntilMs = this.#clock.now() + this.#timing.attemptMs;
         }

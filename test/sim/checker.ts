@@ -364,7 +364,7 @@ export class Checker {
     const { timing, timeline, health } = this.#world;
     const { contender } = claim;
     const { process } = contender;
-    const soonMs = timing.refreshMs + timing.attemptMs + PROOF_IN_CALM_MS;
+    const soonMs = timing.refreshMs + timing.longestAttemptMs + PROOF_IN_CALM_MS;
     timeline.after(RESTORE_LOOK_MS, () => {
       if (this.claims.get(contender) !== claim || process.isKilledFromOutside) return;
       if (this.#hasKey(contender)) return;

@@ -1,4 +1,5 @@
 import { EtcdError } from '../../src/base/errors.ts';
+import { needsNewConnection } from '../../src/cluster/member-failures.ts';
 
 let lastId = 0;
 
@@ -219,6 +220,7 @@ export class SimMember {
                   back(false, () => {
                     if (kind === 'leaseExists' && leaseId !== undefined) this.#traffic.onGranted(leaseId);
                     fail(kind, message);
+                    if (needsNewConnection(kind)) this.#end(connection, message);
                   });
                 },
               },

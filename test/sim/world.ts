@@ -153,8 +153,8 @@ export class World {
 
   /** For how long etcd has to be well so that a renewal must have been proven, whatever was tried before. */
   get proofMs() {
-    const { attemptMs, hedgeDelayMs, retryDelayMs } = this.timing;
-    return attemptMs + hedgeDelayMs * (this.servers.length - 1) + retryDelayMs + PROOF_SLACK_MS;
+    const { longestAttemptMs, hedgeDelayMs, retryDelayMs } = this.timing;
+    return longestAttemptMs + hedgeDelayMs * (this.servers.length - 1) + retryDelayMs + PROOF_SLACK_MS;
   }
 
   count(what) {

@@ -129,7 +129,7 @@ void describe('a hedged question', () => {
     assert.equal(asked.outcome(), 'open');
   });
 
-  for (const kind of ['auth', 'permission', 'noSpace', 'rejected', 'leaseNotFound', 'leaseExists']) {
+  for (const kind of ['noSpace', 'rejected', 'leaseNotFound', 'leaseExists']) {
     void it(`ends at once with ${kind}, which one member says for all`, async () => {
       const asked = ask();
       await settle();
@@ -140,13 +140,35 @@ void describe('a hedged question', () => {
     });
   }
 
-  for (const kind of ['tls', 'wrongCluster', 'notEtcd']) {
-    void it(`never asks a member again that said ${kind}, and ends when all did`, async () => {
+  void it('gives an attempt a quarter of the time to the deadline, within its bounds', async () => {
+    for (const [leftMs, wantMs] of [
+      [4_000, 1_500],
+      [12_000, 3_000],
+      [60_000, 5_000],
+    ]) {
+      const clock = new FakeClock();
+      let failedAtMs;
+      const timing = { ...TIMING, longestAttemptMs: 5_000 };
+      const members = new Members([new FakeMember('a:1')], clock, timing, () => (failedAtMs ??= clock.now()));
+      const startMs = clock.now();
+      members.call((member, call) => member.keepAlive(LEASE, call), startMs + leftMs).catch(() => undefined);
+      await clock.advance(leftMs);
+      assert.equal(failedAtMs - startMs, wantMs);
+    }
+  });
+
+  for (const kind of ['tls', 'wrongCluster', 'notEtcd', 'proxy', 'auth', 'permission']) {
+    void it(`after ${kind} asks the others at once and this member later, and fails when all have refused`, async () => {
       const asked = ask();
       await settle();
       asked.fakes[0].last.refuse(kind);
-      await asked.clock.advance(3_000);
-      assert.equal(asked.fakes[0].calls.length, 1);
+      await settle();
+      assert.deepEqual(counts(asked), [1, 1, 0]);
+      await asked.clock.advance(499);
+      assert.deepEqual(counts(asked), [1, 1, 1]);
+      await asked.clock.advance(1);
+      assert.deepEqual(counts(asked), [2, 1, 1]);
+      asked.fakes[0].last.refuse(kind);
       asked.fakes[1].last.refuse(kind);
       asked.fakes[2].last.refuse(kind);
       await settle();
