@@ -1,29 +1,19 @@
 /**
- * One endpoint of etcd on a stock channel of grpc-js, with its choice among addresses, its back-off and its keepalive.
- * Two things are added. TLS is made from the files as they are at each connection. And a channel on which a call got no
- * answer in time is thrown away with its sockets, because TCP waits longer and longer before it repeats what a bad
- * network has lost.
+ * A stock channel of grpc-js, used for one connection. The library chooses among the addresses and sends the pings. A
+ * closed channel leaves nothing behind: no call, no socket and no pending dial.
  */
-import type { Socket } from 'node:net';
-import { connect, type ConnectionOptions } from 'node:tls';
-import {
-  CallCredentials,
-  ChannelCredentials,
-  type ChannelOptions,
-  Client,
-  connectivityState,
-  type experimental,
-  logVerbosity,
-  setLogVerbosity,
-} from '@grpc/grpc-js';
+import { type ChannelOptions, Client, connectivityState, logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
+import { EtcdError } from '../base/errors.ts';
 import type { Config, Endpoint } from '../config/config.ts';
-import { SCHEME } from './names.ts';
+import { Credentials } from './credentials.ts';
+import { etcdErrorFrom } from './errors.ts';
+import { DIAL_OPTION, type Dial, SCHEME } from './names.ts';
 import type { TlsOptions } from './tls.ts';
 
 const DEFAULT_OPTIONS: ChannelOptions = {
+  // Between the dials of one channel, as when one address of a name refuses and another one is silent.
   'grpc.initial_reconnect_backoff_ms': 100,
-  // After an outage, the holder may have half a second left to renew.
-  'grpc.max_reconnect_backoff_ms': 300,
+  'grpc.max_reconnect_backoff_ms': 1_000,
   // A watch is the only call that can be silent for long. etcd closes a connection on which pings come more often than
   // every 5 s (--grpc-keepalive-min-time).
   'grpc.keepalive_time_ms': 10_000,
@@ -44,6 +34,8 @@ const FIXED_OPTIONS: ChannelOptions = {
   'grpc.enable_channelz': 0,
 };
 
+const DIALING = [connectivityState.CONNECTING, connectivityState.TRANSIENT_FAILURE];
+
 // grpc-js writes to `console.error`, which throws in the helper because it has no `process.stderr`.
 setLogVerbosity(logVerbosity.NONE);
 
@@ -52,152 +44,107 @@ export function hostPort({ host, port }: Endpoint): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Makes TLS of a TCP connection. */
-function secure(socket: Socket, options: ConnectionOptions): Promise<Socket> {
-  const { promise, resolve, reject } = Promise.withResolvers<Socket>();
-  const secured = connect({ ...options, socket, ALPNProtocols: ['h2'] }, () => {
-    resolve(secured);
-  });
-  secured.on('error', reject);
-  secured.once('close', () => {
-    reject(new Error('closed during the TLS handshake'));
-  });
-  return promise;
-}
+export class Channel {
+  readonly #name: string;
+  readonly #config: Config;
+  readonly #client: Client;
+  readonly #credentials: Credentials;
+  readonly #sockets = new AbortController();
+  /** For each call under way, the function that fails it. */
+  readonly #calls = new Set<(reason: Error) => void>();
+  readonly #dialTimer: NodeJS.Timeout | undefined;
 
-/** Makes TLS of each connection of one channel, and closes all of them at once. */
-class Connections extends ChannelCredentials {
-  readonly #host: string;
-  readonly #tls: TlsOptions | undefined;
-  readonly #sockets = new Set<Socket>();
-  #isClosed = false;
-  /** Why the last handshake failed; undefined after a good one. */
-  tlsFailure: unknown;
-
-  constructor(host: string, tls: TlsOptions | undefined) {
-    super();
-    this.#host = host;
-    this.#tls = tls;
-  }
-
-  override _isSecure(): boolean {
-    return this.#tls !== undefined;
-  }
-
-  override _equals(other: ChannelCredentials): boolean {
-    return this === other;
-  }
-
-  override _createSecureConnector(): experimental.SecureConnector {
-    let options: ConnectionOptions | undefined;
-    return {
-      // Called before each dial. Files that cannot be used fail it.
-      waitForReady: async () => {
-        options = await this.#tls?.(this.#host);
-      },
-      connect: async (socket) => {
-        this.#sockets.add(socket);
-        socket.once('close', () => this.#sockets.delete(socket));
-        socket.on('error', () => undefined);
-        if (this.#isClosed) socket.destroy();
-        if (options === undefined) return { socket, secure: false };
-        try {
-          const secured = await secure(socket, options);
-          this.tlsFailure = undefined;
-          return { socket: secured, secure: true };
-        } catch (error) {
-          this.tlsFailure = error;
-          throw error;
-        }
-      },
-      getCallCredentials: () => CallCredentials.createEmpty(),
-      destroy: () => undefined,
-    };
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    for (const socket of this.#sockets) socket.destroy();
-  }
-}
-
-export class EtcdChannel {
-  /** `host:port`, for messages. */
-  readonly name: string;
-  readonly endpoint: Endpoint;
-  readonly #tls: TlsOptions | undefined;
-  readonly #options: ChannelOptions;
-  readonly #dialTimeoutMs: number | undefined;
-  #connections: Connections;
-  #client: Client;
-
-  /** @param defaults options that the configuration may change */
-  constructor(endpoint: Endpoint, tls: TlsOptions, config: Config, defaults: ChannelOptions = {}) {
-    this.endpoint = endpoint;
-    this.name = hostPort(endpoint);
-    this.#tls = endpoint.secure ? tls : undefined;
-    this.#dialTimeoutMs = config.dialTimeoutMs;
-    this.#options = {
+  /**
+   * Starts to connect.
+   * @param turn how many channels the endpoint has had before
+   * @param defaults options that the configuration may change
+   */
+  constructor(endpoint: Endpoint, turn: number, config: Config, tls: TlsOptions, defaults?: ChannelOptions) {
+    const { signal } = this.#sockets;
+    this.#name = hostPort(endpoint);
+    this.#config = config;
+    this.#credentials = new Credentials(endpoint, tls, signal);
+    this.#client = new Client(`${SCHEME}:${this.#name}`, this.#credentials, {
       ...DEFAULT_OPTIONS,
       ...defaults,
-      'grpc.default_authority': config.tls.serverName ?? this.name,
+      'grpc.default_authority': config.tls.serverName ?? this.#name,
       ...config.grpcOptions,
       ...FIXED_OPTIONS,
-    };
-    [this.#connections, this.#client] = this.#open();
+      [DIAL_OPTION]: { turn, signal } satisfies Dial,
+    });
+    const { dialTimeoutMs } = config;
+    if (dialTimeoutMs !== undefined) {
+      this.#dialTimer = setTimeout(() => {
+        this.close(new Error(`no connection within ${dialTimeoutMs / 1000} s (dial_timeout)`));
+      }, dialTimeoutMs);
+    }
+    void this.#connectOnce();
   }
 
-  /** The client for a call that starts now. */
-  get client(): Client {
-    this.connect();
-    return this.#client;
-  }
-
-  /** Why the last TLS handshake failed. A name can have another address, which refuses the connection after that. */
-  get tlsFailure(): unknown {
-    return this.#connections.tlsFailure;
+  get isOpen(): boolean {
+    return this.#state !== connectivityState.SHUTDOWN;
   }
 
   get isConnected(): boolean {
-    return this.#client.getChannel().getConnectivityState(false) === connectivityState.READY;
+    return this.#state === connectivityState.READY;
   }
 
-  /** False when the client was replaced, because a call on it got no answer. */
-  has(client: Client): boolean {
-    return client === this.#client;
+  /** Runs a call. Rejects at once when the channel is closed or `signal` is aborted, whatever grpc-js is waiting for. */
+  async run<T>(call: (client: Client) => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
+    const onAbort = (): void => {
+      const message = signal?.reason === 'unwanted' ? 'the call was canceled' : 'no answer in time';
+      reject(new EtcdError('timeout', this.#name, message));
+    };
+    this.#calls.add(reject);
+    signal?.addEventListener('abort', onAbort);
+    try {
+      call(this.#client).then(resolve, reject);
+      return await promise;
+    } finally {
+      this.#calls.delete(reject);
+      signal?.removeEventListener('abort', onAbort);
+    }
   }
 
-  /** Connects, or looks for the address again, when there is no connection. */
-  connect(): void {
-    this.#client.getChannel().getConnectivityState(true);
+  /** What the failure of a call means. When one address of a name fails in TLS and the next refuses, the first counts. */
+  explain(error: unknown): EtcdError {
+    const last = etcdErrorFrom(this.#name, error, this.#config);
+    const { tlsFailure } = this.#credentials;
+    if (last.id !== 'net-refused' || tlsFailure === undefined) return last;
+    return etcdErrorFrom(this.#name, tlsFailure, this.#config);
   }
 
-  /** Calls `fail`, and gives the connection up, when there is none within `dial_timeout`. */
-  limitDial(fail: (error: Error) => void): void {
-    const client = this.#client;
-    const limitMs = this.#dialTimeoutMs;
-    if (limitMs === undefined || this.isConnected) return;
-    client.waitForReady(Date.now() + limitMs, (error) => {
-      if (error === undefined) return;
-      fail(new Error(`no connection within ${limitMs / 1000} s (dial_timeout)`));
-      this.replace(client);
+  /** Fails the calls under way with `reason`, and closes the sockets. */
+  close(reason?: Error): void {
+    if (!this.isOpen) return;
+    clearTimeout(this.#dialTimer);
+    for (const fail of this.#calls) fail(reason ?? new Error('Channel closed'));
+    this.#client.close();
+    // A dial may be a few microtasks from its socket, and `net.connect` connects despite a signal that is already aborted.
+    process.nextTick(() => {
+      this.#sockets.abort();
     });
   }
 
-  /** Ends the connection of a client that got no answer, and all calls on it. The next call gets another one. */
-  replace(client: Client): void {
-    if (!this.has(client)) return;
+  get #state(): connectivityState {
+    return this.#client.getChannel().getConnectivityState(false);
+  }
+
+  /**
+   * Connects, and closes the channel when the connection breaks or the member sends GOAWAY. grpc-js would keep a watch
+   * open after GOAWAY, and etcd 3.5.30 waits 7 s for it before it shuts down.
+   */
+  async #connectOnce(): Promise<void> {
+    const channel = this.#client.getChannel();
+    const stateChange = (): Promise<unknown> =>
+      new Promise((resolve) => {
+        channel.watchConnectivityState(this.#state, Infinity, resolve);
+      });
+    channel.getConnectivityState(true);
+    while (DIALING.includes(this.#state)) await stateChange();
+    clearTimeout(this.#dialTimer);
+    if (this.isConnected) await stateChange();
     this.close();
-    [this.#connections, this.#client] = this.#open();
-  }
-
-  close(): void {
-    this.#client.close();
-    this.#connections.close();
-  }
-
-  #open(): [Connections, Client] {
-    const connections = new Connections(this.endpoint.host, this.#tls);
-    return [connections, new Client(`${SCHEME}:${this.name}`, connections, this.#options)];
   }
 }

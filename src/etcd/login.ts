@@ -5,7 +5,7 @@ import { orLast, readLoginPassword } from './tls.ts';
 
 export interface LoginTools {
   /** Asks the member for a token. */
-  readonly authenticate: (request: IAuthenticateRequest) => Promise<string>;
+  readonly authenticate: (request: IAuthenticateRequest) => Promise<{ readonly token: string }>;
   /** Called when authentication is off on the member. */
   readonly onAuthOff: () => void;
 }
@@ -30,8 +30,20 @@ export class Login {
     this.#tools = tools;
   }
 
-  /** What a call shows to the member. All calls share one login. */
-  metadata(): Promise<Metadata> {
+  /** Makes a call with the token, and once more with a new one when the member rejects it. */
+  async run<T>(call: (metadata: Metadata) => Promise<T>): Promise<T> {
+    const used = this.#current();
+    try {
+      return await call(await used);
+    } catch (error) {
+      if (!this.#isTokenRejected(error)) throw error;
+      this.#forget(used); // unless another call has fetched a new one already
+      return call(await this.#current());
+    }
+  }
+
+  /** All calls share one token. */
+  #current(): Promise<Metadata> {
     const metadata = (this.#metadata ??= this.#logIn());
     metadata.catch(() => {
       this.#forget(metadata);
@@ -40,19 +52,17 @@ export class Login {
   }
 
   /**
-   * True when a new login may help after a refusal. The next call then logs in, unless another one has done so already.
+   * True when a new token may help.
    * etcd 3.4 cancels a watch with "permission denied" whatever is wrong with the login. As the status of a call these
    * words mean what they say, unless authentication was off at the last login: etcd then takes the name in the client
    * certificate for the user.
    */
-  canRenew(used: Promise<Metadata>, error: unknown): boolean {
+  #isTokenRejected(error: unknown): boolean {
     const refusal =
       /invalid auth token|revision of auth store is old|user name is empty|desc = etcdserver: permission denied/;
     const isRefused =
       refusal.test(String(error)) || (this.#wasOff && String(error).includes('permission denied'));
-    if (this.#username === undefined || !isRefused) return false;
-    this.#forget(used);
-    return true;
+    return this.#username !== undefined && isRefused;
   }
 
   #forget(used: Promise<Metadata>): void {
@@ -66,7 +76,7 @@ export class Login {
     this.isUnderWay = true;
     try {
       const request = { name: this.#username, password };
-      metadata.set('token', await this.#tools.authenticate(request));
+      metadata.set('token', (await this.#tools.authenticate(request)).token);
       this.#wasOff = false;
     } catch (error) {
       if (!String(error).includes('authentication is not enabled')) throw error;

@@ -1,18 +1,28 @@
 /**
  * Finds the addresses of host names for the channels of grpc-js. The library's own resolver forgets them with the
- * channel, and a channel is thrown away as soon as a call gets no answer. Here they are kept for the life of the
+ * channel, and a channel is thrown away as soon as a call fails. Here they are kept for the life of the
  * process, so that a name server that falls silent costs no holder its lock.
  */
 import { promises as dns } from 'node:dns';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { experimental, Metadata, status } from '@grpc/grpc-js';
+import { type ChannelOptions, experimental, Metadata, status } from '@grpc/grpc-js';
 import { errorText } from '../base/errors.ts';
 
 /** The scheme of the targets whose names are found here: `etcd:HOST:PORT`. */
 export const SCHEME = 'etcd';
 
-// In milliseconds. grpc-js asks for the addresses after each failed connection, up to ten times a second.
+/** The channel option that carries a `Dial` to the resolver. */
+export const DIAL_OPTION = 'ctdb_etcd_lock.dial';
+
+export interface Dial {
+  /** Each turn starts with the next address of the name, because the first may be a member without a quorum. */
+  readonly turn: number;
+  /** Destroys the channel's sockets. grpc-js cannot cancel a dial, but it passes each address as it is to `net.connect`. */
+  readonly signal: AbortSignal;
+}
+
+// In milliseconds. Each new channel asks for the addresses, up to ten times a second.
 const ASK_AGAIN_AFTER_MS = 5_000;
 
 // In milliseconds. A name server that answers at all needs a few, a distant one 50.
@@ -82,12 +92,19 @@ export function lookUp(host: string): Promise<readonly string[]> {
 class Resolver implements experimental.Resolver {
   readonly #target: experimental.HostPort;
   readonly #listener: experimental.ResolverListener;
-  /** What the channel was told last. Another object after each `destroy`, which can be followed by a new use. */
-  #told = { addresses: '' };
+  readonly #dial: Dial;
+  /** The addresses that the channel was told last. */
+  #told = '';
+  #isDestroyed = false;
 
-  constructor({ path }: experimental.GrpcUri, listener: experimental.ResolverListener) {
+  constructor(
+    { path }: experimental.GrpcUri,
+    listener: experimental.ResolverListener,
+    options: ChannelOptions,
+  ) {
     this.#target = experimental.splitHostPort(path) ?? { host: path };
     this.#listener = listener;
+    this.#dial = options[DIAL_OPTION] as Dial;
   }
 
   /** For HTTP/2, which gets the real one with each call. */
@@ -97,24 +114,26 @@ class Resolver implements experimental.Resolver {
 
   updateResolution(): void {
     const { host: name, port = 0 } = this.#target;
-    const told = this.#told;
+    const { turn, signal } = this.#dial;
     const tell = (addresses: readonly string[]): void => {
-      if (told !== this.#told || told.addresses === addresses.join()) return;
-      told.addresses = addresses.join();
-      const endpoints = addresses.map((host) => ({ addresses: [{ host, port }] }));
+      if (this.#isDestroyed || this.#told === addresses.join()) return;
+      this.#told = addresses.join();
+      const first = turn % addresses.length;
+      const inTurn = [...addresses.slice(first), ...addresses.slice(0, first)];
+      const endpoints = inTurn.map((host) => ({ addresses: [{ host, port, signal }] }));
       this.#listener(experimental.statusOrFromValue(endpoints), {}, null, '');
     };
     const last = known.get(name);
     if (last !== undefined) setImmediate(tell, last);
     lookUp(name).then(tell, (error: unknown) => {
-      if (told !== this.#told || last !== undefined) return;
+      if (this.#isDestroyed || last !== undefined) return;
       const failure = { code: status.UNAVAILABLE, details: errorText(error), metadata: new Metadata() };
       this.#listener(experimental.statusOrFromError(failure), {}, null, '');
     });
   }
 
   destroy(): void {
-    this.#told = { addresses: '' };
+    this.#isDestroyed = true;
   }
 }
 

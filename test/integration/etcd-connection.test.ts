@@ -86,7 +86,7 @@ void describe('a connection', () => {
       const other = errorOf(member.readKey(KEY, withinMs()));
       const error = await errorOf(member.readKey(KEY, withinMs(100, reason)));
       assert.equal(error.kind, 'timeout');
-      assert.deepEqual((await other).kind, 'unavailable');
+      assert.equal((await other).id, 'net-silent');
       await waitFor('the watch ends', () => events.length > 0);
       assert.match(events.join(), /^end: [^,]+$/);
       proxy.resume();
@@ -107,6 +107,16 @@ void describe('a connection', () => {
     proxy.resume();
     await member.readKey(KEY, withinMs());
     assert.equal(proxy.accepted, 1);
+  });
+
+  test('stays when the member cancels a watch', async () => {
+    await using own = await EtcdCluster.start();
+    for (const command of ['put a 1', 'put a 2', 'compact 3']) await own.etcdctl(command.split(' '));
+    using member = await reach(own.hosts);
+    const { connection } = await member.confirmKey(KEY, 1n, withinMs());
+    const { events } = recordWatch(member, KEY, 1n);
+    await waitFor('the watch ends', () => events.length > 0);
+    assert.equal((await member.confirmKey(KEY, 1n, withinMs())).connection, connection);
   });
 
   test('a signal that was aborted before the call starts nothing', async () => {
@@ -130,7 +140,7 @@ void describe('a connection', () => {
     await member.readKey(KEY, withinMs(1_000));
   });
 
-  test('a member that is told to stop lets the calls under way end', async () => {
+  test('a member that is told to stop ends the watch', async () => {
     await using own = await EtcdCluster.start();
     using member = await reach(own.hosts);
     await member.readKey(KEY, withinMs());
@@ -149,9 +159,7 @@ void describe('a connection', () => {
       assert.equal((await errorOf(member.readKey(KEY, withinMs()))).id, 'net-refused');
     assert.ok(performance.now() - startedAtMs < 500);
     await proxy.accept();
-    // The longest back-off is a second, and a fifth of it at random.
-    const answer = () => member.readKey(KEY, withinMs()).catch(() => undefined);
-    await waitFor('the member answers', answer, { withinMs: 1_500 });
+    await member.readKey(KEY, withinMs());
   });
 
   for (const secure of [false, true]) {
@@ -170,14 +178,17 @@ void describe('a connection', () => {
     });
   }
 
-  test('whose SYN is not answered is not waited for: the next call sends another', async () => {
+  test('whose SYN is not answered is closed: the next call sends another', async () => {
     await using deaf = await deafPort();
     using member = await reach(`127.0.0.1:${deaf.port}`);
     const before = socketsTo(deaf.port);
-    for (const count of [1, 2, 3]) {
-      const call = errorOf(member.readKey(KEY, withinMs(200)));
-      await waitFor('a SYN is sent', () => socketsTo(deaf.port) === before + count);
+    for (let count = 0; count < 3; count += 1) {
+      const attempt = new AbortController();
+      const call = errorOf(member.readKey(KEY, attempt));
+      await waitFor('a SYN is sent', () => socketsTo(deaf.port) === before + 1);
+      attempt.abort('timeout');
       assert.equal((await call).kind, 'timeout');
+      await waitFor('the dial is canceled', () => socketsTo(deaf.port) === before);
     }
   });
 

@@ -58,6 +58,19 @@ function inside() {
       assert.ok(Math.max(...times) < 700, times.join());
     });
 
+    test('leads to its next address after a failure, although the first accepts connections', async (context) => {
+      const other = await EtcdCluster.start({ args: [`--listen-client-urls=http://127.0.0.9:${port()}`] });
+      context.after(() => other.stop());
+      dns.zones.set('both.test', { addresses: ['127.0.0.1', '127.0.0.9'] });
+      using member = await reach(`both.test:${port()}`);
+      const first = await member.readKey(KEY, withinMs());
+      const giveUp = new AbortController();
+      const call = errorOf(member.readKey(KEY, giveUp));
+      giveUp.abort('timeout');
+      await call;
+      assert.notEqual((await member.readKey(KEY, withinMs())).header.memberId, first.header.memberId);
+    });
+
     test('that moves is followed', async () => {
       dns.zones.set('moving.test', { addresses: ['127.0.0.2'] });
       using member = await reach(`moving.test:${port()}`);
