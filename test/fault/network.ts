@@ -62,6 +62,11 @@ export class Network {
     return ['ip', 'netns', 'exec', this.namespace(host)];
   }
 
+  /** Where the hosts reach the test process. */
+  get driverAddress() {
+    return addressIn(this.#subnet, 1);
+  }
+
   address(host) {
     const index = this.#hosts.indexOf(host);
     if (index === -1) throw new Error(`No host ${host} in network ${this.prefix}`);
