@@ -1,6 +1,7 @@
+import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { documentedMutations, writeMutations } from '../support/safety-document.ts';
+import FOUND from './mutations-found.json' with { type: 'json' };
 import { MUTATIONS } from './mutations.ts';
 import { runWorker } from './run-workers.ts';
 
@@ -12,7 +13,7 @@ look for it. A mistake that is not found within its number of schedules means th
   --only TEXT  only mutations whose name contains TEXT
   --jobs J     worker threads (one per processor)
   --seed S     seed of the first schedule (1)
-  --write      put the table of mutations into docs/safety.md; with --only those rows alone`;
+  --write      record in test/sim/mutations-found.json after how many schedules each was found`;
 
 const { values } = parseArgs({
   options: {
@@ -79,12 +80,12 @@ async function main() {
   await Promise.all(Array.from({ length: Number(values.jobs) }, workOff));
   const inOrder = chosen.flatMap((mutation) => findings.get(mutation) ?? []);
   const survivors = inOrder.filter(({ property }) => property === undefined);
-  if (values.write && survivors.length === 0) {
-    const known = documentedMutations();
-    for (const { mutation, schedules } of inOrder) known.set(mutation.name, schedules);
-    writeMutations(
-      MUTATIONS.filter(({ name }) => known.has(name)).map(({ name }) => [name, known.get(name)]),
-    );
+  if (values.write) {
+    const rows = MUTATIONS.map((mutation) => {
+      const finding = findings.get(mutation);
+      return [mutation.name, finding === undefined ? FOUND[mutation.name] : finding.property && finding.schedules];
+    });
+    writeFileSync(`${import.meta.dirname}/mutations-found.json`, `${JSON.stringify(Object.fromEntries(rows), null, 2)}\n`);
   }
   console.log(`\n${inOrder.length} mutations, ${survivors.length} survived`);
   return survivors.length === 0 && inOrder.length > 0 ? 0 : 1;

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { editsOf, placeOf } from '../../sim/hooks.ts';
 import { MUTATIONS } from '../../sim/mutations.ts';
-import { documentedMutations } from '../../support/safety-document.ts';
+import FOUND from '../../sim/mutations-found.json' with { type: 'json' };
 
 const ROOT = new URL('../../../', import.meta.url);
 
@@ -18,11 +18,10 @@ test('no two mutations are the same, and each has a name and a limit of its own'
   assert.ok(MUTATIONS.length >= 40);
 });
 
-test('docs/safety.md shows each mutation as found within its limit (npm run sim:mutations -- --write)', () => {
-  const documented = documentedMutations();
+test('each mutation has been found within its limit (npm run sim:mutations -- --write)', () => {
   assert.deepEqual(
-    [...documented.keys()],
+    Object.keys(FOUND),
     MUTATIONS.map(({ name }) => name),
   );
-  for (const { name, within } of MUTATIONS) assert.ok(documented.get(name) <= within, name);
+  for (const { name, within } of MUTATIONS) assert.ok(FOUND[name] <= within, name);
 });
