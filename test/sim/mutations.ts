@@ -221,13 +221,8 @@ export const MUTATIONS = [
   {
     name: 'a transaction whose answer is lost counts as failed, without a revoke',
     file: 'src/lock/lifecycle.ts',
-    find: `      answerPipe.answer(ANSWER.error);
-      await release.run(maySplit(result.error));
-      return EXIT.failed;
-    case 'contended':`,
-    replace: `      answerPipe.answer(ANSWER.error);
-      return EXIT.failed;
-    case 'contended':`,
+    find: `await release.run(maySplit(result.error));`,
+    replace: ``,
     within: 50_000,
   },
   {
