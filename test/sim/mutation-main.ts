@@ -83,9 +83,15 @@ async function main() {
   if (values.write) {
     const rows = MUTATIONS.map((mutation) => {
       const finding = findings.get(mutation);
-      return [mutation.name, finding === undefined ? FOUND[mutation.name] : finding.property && finding.schedules];
+      return [
+        mutation.name,
+        finding === undefined ? FOUND[mutation.name] : finding.property && finding.schedules,
+      ];
     });
-    writeFileSync(`${import.meta.dirname}/mutations-found.json`, `${JSON.stringify(Object.fromEntries(rows), null, 2)}\n`);
+    writeFileSync(
+      `${import.meta.dirname}/mutations-found.json`,
+      `${JSON.stringify(Object.fromEntries(rows), null, 2)}\n`,
+    );
   }
   console.log(`\n${inOrder.length} mutations, ${survivors.length} survived`);
   return survivors.length === 0 && inOrder.length > 0 ? 0 : 1;

@@ -331,8 +331,8 @@ export const MUTATIONS = [
   {
     name: 'an uptime that a program serves is believed',
     file: 'src/process/procfs.ts',
-    find: `noUptimeBecause: mountOnUptime(`,
-    replace: `noUptimeBecause: [].at(`,
+    find: `?? mountOnUptime(`,
+    replace: `?? [].at(`,
     within: 20_000,
   },
   {
