@@ -51,9 +51,8 @@ async function findMembers(
 }
 
 /** Adds the check of each answer to a member. All members share what has been seen of the cluster. */
-export function guardOf({ expectedClusterId, given }: Config): (member: Member) => Member {
-  const expectedBy = given.clusterId === undefined ? 'expected_cluster_id' : '--cluster-id';
-  const guard = new ClusterGuard(expectedClusterId, expectedBy);
+export function guardOf(config: Config): (member: Member) => Member {
+  const guard = ClusterGuard.of(config);
   return (member) => guard.guard(member);
 }
 

@@ -83,3 +83,10 @@ export function nameOfCharacter(character: string): string {
   const alphabet = ALPHABETS.find(([, letters]) => letters.test(character));
   return alphabet === undefined ? hex : `${hex} (${alphabet[0]})`;
 }
+
+/** Appends the names of the characters that `quote` has escaped in a text. */
+export function withCharacterNames(text: string): string {
+  const escapes = [...new Set(text.match(/(?<=\\u)[0-9a-f]{4}/g))];
+  const names = escapes.map((hex) => nameOfCharacter(String.fromCharCode(Number.parseInt(hex, 16))));
+  return names.length === 0 ? text : `${text}; it has ${names.join(', ')}`;
+}

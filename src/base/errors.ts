@@ -12,6 +12,12 @@ export class DiagnosticError extends Error implements Diagnostic {
   }
 }
 
+/** For `catch`: makes a value of a diagnostic, and lets every other exception pass. */
+export function asDiagnostic(error: unknown): DiagnosticError {
+  if (error instanceof DiagnosticError) return error;
+  throw error;
+}
+
 /** A mistake in the configuration. The message names the file, the line, the key, the value and what was expected. */
 export class ConfigError extends DiagnosticError {
   override readonly name = 'ConfigError';

@@ -51,6 +51,14 @@ export class ClusterGuard {
     this.#expectedBy = expectedClusterId === undefined ? undefined : expectedBy;
   }
 
+  /** The guard for the cluster ID in a configuration, which is `given` when it comes from the lock string. */
+  static of(config: {
+    expectedClusterId: string | undefined;
+    given: { clusterId: string | undefined };
+  }): ClusterGuard {
+    return new ClusterGuard(config.expectedClusterId, config.given.clusterId && '--cluster-id');
+  }
+
   /**
    * Returns the same member with a check of each answer. A refused answer rejects with kind `proxy` or `otherStore`, or
    * with `wrongCluster` when the configuration gives the cluster ID.
@@ -62,7 +70,7 @@ export class ClusterGuard {
     const check = <T extends Answer>(answer: T): T => {
       const { header, connection } = answer;
       if (header === null) throw grpcProxy(endpoint);
-      this.#checkCluster(endpoint, header);
+      this.checkCluster(endpoint, header);
       if (connection === undefined) return answer;
       const { memberId } = header;
       if (last?.connection === connection && last.memberId !== memberId) throw spreadCalls(endpoint);
@@ -101,7 +109,8 @@ export class ClusterGuard {
     };
   }
 
-  #checkCluster(endpoint: string, { clusterId }: Header): void {
+  /** @throws {EtcdError} for the header of another cluster */
+  checkCluster(endpoint: string, { clusterId }: Header): void {
     if (this.#clusterId === undefined) {
       this.#clusterId = clusterId;
       this.#firstEndpoint = endpoint;

@@ -29,8 +29,8 @@ async function endpointsAt(name: string, secure: boolean, resolve: ResolveSrv): 
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? '';
     if (code === 'ENOTFOUND' || code === 'ENODATA') return [];
-    const text = `Cannot find etcd: no answer from DNS about the SRV records of ${name} (${code}); check DNS, or set hosts instead of srv_domain`;
-    throw new SetupError('srv-dns', text);
+    const text = `Cannot find etcd: no answer from DNS about the SRV records of ${name} (${code})`;
+    throw new SetupError('srv-dns', text, 'check DNS, or set hosts instead of srv_domain');
   }
 }
 
@@ -75,8 +75,10 @@ export async function discover(
   }
   const found =
     plain === undefined
-      ? `no SRV records (${SERVICES.map(({ service }) => service).join(', ')}); correct it`
-      : `SRV records for plain text only (${plain}), and ${tlsWantedBy ?? ''} asks for TLS; publish them as _etcd-client-ssl._tcp`;
-  const text = `Cannot find etcd: srv_domain "${domain}" has ${found}, or set hosts instead`;
-  throw new SetupError(plain === undefined ? 'srv-none' : 'srv-plain', text);
+      ? `no SRV records (${SERVICES.map(({ service }) => service).join(', ')})`
+      : `SRV records for plain text only (${plain}), and ${tlsWantedBy ?? ''} asks for TLS`;
+  const text = `Cannot find etcd: srv_domain "${domain}" has ${found}`;
+  throw plain === undefined
+    ? new SetupError('srv-none', text, 'correct it, or set hosts instead')
+    : new SetupError('srv-plain', text, 'publish them as _etcd-client-ssl._tcp, or set hosts instead');
 }

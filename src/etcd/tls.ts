@@ -13,6 +13,7 @@ import {
   type SecureContext,
 } from 'node:tls';
 import { errorText } from '../base/errors.ts';
+import { pemBlocks } from '../base/pem.ts';
 import { readFileInTime } from '../base/read-file.ts';
 import type { LoginConfig, TlsConfig } from '../config/config.ts';
 import { LARGEST_NAMED_FILE, readPassword } from '../config/text-file.ts';
@@ -30,7 +31,7 @@ const TRUST_STORES: readonly string[] = [
 // In milliseconds. A file system that answers needs a few.
 const PATIENCE_MS = 100;
 
-const CERTIFICATES = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----([^-]+)-----END/g;
+const CERTIFICATE = /^(X509 |TRUSTED )?CERTIFICATE$/;
 
 /** What a connection needs to know about TLS with `host`. Rejects when the files could never be used. */
 export type TlsOptions = (host: string) => Promise<ConnectionOptions>;
@@ -52,10 +53,12 @@ async function read(key: string, path: string | undefined): Promise<Buffer> {
 
 /** The certificates in a file. OpenSSL wants no indented lines, and each boundary on a line of its own. */
 function certificatesIn(bytes: Buffer, key: string, path: string): readonly string[] {
-  const found = [...bytes.toString().matchAll(CERTIFICATES)].map(
-    ([, label = '', body = '']) =>
-      `-----BEGIN ${label}-----\n${body.trim().replace(/\s+/g, '\n')}\n-----END ${label}-----\n`,
-  );
+  const found = pemBlocks(bytes.toString())
+    .filter(({ label, body }) => CERTIFICATE.test(label) && /^[^-]+$/.test(body))
+    .map(
+      ({ label, body }) =>
+        `-----BEGIN ${label}-----\n${body.trim().replace(/\s+/g, '\n')}\n-----END ${label}-----\n`,
+    );
   if (found.length === 0) throw new Error(`${key} "${path}" has no certificate in PEM`);
   return found;
 }

@@ -2,6 +2,7 @@ import { connect, type Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { connect as connectSecurely } from 'node:tls';
 import { type Clock, sleepUntil } from '../base/clock.ts';
+import { type Diagnostic, diagnosticText } from '../base/diagnostic.ts';
 import type { Log } from '../base/log.ts';
 import type { Config, Endpoint } from '../config/config.ts';
 import { makeTlsOptions, readLoginPassword } from './tls.ts';
@@ -11,6 +12,8 @@ const LIMIT_MS = 400;
 
 // In bytes. A queue of a thousand waiting helpers needs less.
 const LARGEST_ANSWER = 256 * 1024;
+
+type V2Config = Pick<Config, 'tls' | 'login' | 'locksDir' | 'endpoints'>;
 
 interface V2Node {
   readonly key: string;
@@ -35,15 +38,15 @@ async function get(socket: Socket, path: string, credentials: string): Promise<s
 
 /**
  * Looks for a lock of Samba's Python helper, which keeps it in etcd's API v2, where v3 does not show it. It is asked once,
- * before a free lock is taken, for the time in which a cluster changes from one helper to the other. Logs one line about
- * it, and resolves to its key. Resolves to undefined when no member that has the API knows it in time. Never rejects.
+ * before a free lock is taken, for the time in which a cluster changes from one helper to the other.
+ * Resolves to undefined when no member that has the API knows it in time. Never rejects.
  */
-export async function lookForV2Lock(
-  { tls, login, locksDir, endpoints }: Pick<Config, 'tls' | 'login' | 'locksDir' | 'endpoints'>,
+export async function findV2Lock(
+  { tls, login, locksDir, endpoints }: V2Config,
   lockName: string,
-  { clock, log }: { readonly clock: Clock; readonly log: Pick<Log, 'warning'> },
-  byMs: number,
-): Promise<{ readonly key: string; readonly value: string } | undefined> {
+  clock: Clock,
+  deadlineMs: number,
+): Promise<(Diagnostic & { readonly key: string }) | undefined> {
   const over = new AbortController();
   const directory = ['_locks', ...locksDir.split('/'), lockName].map(encodeURIComponent).join('/');
   const path = `/v2/keys/${directory}?quorum=true&recursive=true&sorted=true`;
@@ -62,14 +65,25 @@ export async function lookForV2Lock(
     return (JSON.parse(body) as { readonly node?: V2Node }).node?.nodes?.[0];
   };
   const asked = Promise.any(endpoints.map(ask)).catch(() => undefined);
-  const limit = sleepUntil(clock, Math.min(clock.now() + LIMIT_MS, byMs), over.signal);
+  const limit = sleepUntil(clock, Math.min(clock.now() + LIMIT_MS, deadlineMs), over.signal);
   const found = await Promise.race([asked, limit]);
   over.abort();
   if (found === undefined) return undefined;
   // The value ends in the number of the node: `…_2`.
   const node = /_(\d+)$/.exec(found.value ?? '')?.[1];
   const holder = node === undefined ? 'the Python helper' : `the Python helper on node ${node}`;
-  const text = `Lock is held in etcd v2 by ${holder}, key ${found.key}; run the same helper on all nodes`;
-  log.warning('warn-python', text);
-  return { key: found.key, value: '' };
+  const message = `Lock is held in etcd v2 by ${holder}, key ${found.key}`;
+  return { id: 'warn-python', message, remedy: 'run the same helper on all nodes', key: found.key };
+}
+
+/** The same for the helper: logs the lock, and resolves to its key. */
+export async function lookForV2Lock(
+  config: V2Config,
+  lockName: string,
+  { clock, log }: { readonly clock: Clock; readonly log: Pick<Log, 'warning'> },
+  deadlineMs: number,
+): Promise<{ readonly key: string; readonly value: string } | undefined> {
+  const found = await findV2Lock(config, lockName, clock, deadlineMs);
+  if (found !== undefined) log.warning(found.id, diagnosticText(found));
+  return found && { key: found.key, value: '' };
 }

@@ -1,22 +1,24 @@
+/** Calls to one particular member, unlike those of `Members`, which go on to the next one. */
 import type { Clock } from '../base/clock.ts';
+import { EtcdError } from '../base/errors.ts';
 import type { CallOptions } from '../cluster/member.ts';
 
 // Twice the helper's own 1.5 s for an attempt, so that a slow member can be told from a silent one.
-export const CALL_LIMIT_MS = 3_000;
+export const CALL_TIMEOUT_MS = 3_000;
 
 /**
- * Runs `call` with a signal that is aborted after `limitMs`.
- * @param onLimit called just before the abort
+ * Runs `call` with a signal that is aborted after `timeoutMs`.
+ * @param onTimeout called just before the abort
  */
-export async function limited<T>(
+export async function withTimeout<T>(
   clock: Clock,
   call: (options: CallOptions) => Promise<T>,
-  limitMs: number = CALL_LIMIT_MS,
-  onLimit: () => void = () => undefined,
+  timeoutMs = CALL_TIMEOUT_MS,
+  onTimeout?: () => void,
 ): Promise<T> {
   const controller = new AbortController();
-  const stopTimer = clock.at(clock.now() + limitMs, () => {
-    onLimit();
+  const stopTimer = clock.at(clock.now() + timeoutMs, () => {
+    onTimeout?.();
     controller.abort('timeout');
   });
   try {
@@ -26,8 +28,17 @@ export async function limited<T>(
   }
 }
 
-/** A duration for the report: `0.8 ms`, `12 ms`, `1.2 s`. */
-export function formatLatency(ms: number): string {
-  if (ms >= 1_000) return `${(ms / 1000).toFixed(1)} s`;
-  return ms < 10 ? `${ms.toFixed(1)} ms` : `${Math.round(ms)} ms`;
+/** For `catch`: makes a value of a failed call, and lets every other exception pass. */
+export function asEtcdError(error: unknown): EtcdError {
+  if (error instanceof EtcdError) return error;
+  throw error;
+}
+
+/** Resolves to undefined when the member does not respond, or refuses. */
+export async function tryCall<T>(
+  clock: Clock,
+  call: (options: CallOptions) => Promise<T>,
+): Promise<T | undefined> {
+  const response = await withTimeout(clock, call).catch(asEtcdError);
+  return response instanceof EtcdError ? undefined : response;
 }

@@ -4,16 +4,16 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
-import { type EtcdError, errorText } from '../base/errors.ts';
+import { asDiagnostic, type EtcdError, errorText } from '../base/errors.ts';
 import type { Endpoint, TlsConfig } from '../config/config.ts';
 import { makeTlsOptions } from '../etcd/tls.ts';
-import { Cause } from './cause.ts';
+import type { Diagnostic } from '../base/diagnostic.ts';
 import { explainDistrust } from './tls/distrust.ts';
 import { explainAlert, wrongName } from './tls/refusal.ts';
 import { loadTls } from './tls/tls-files.ts';
 
 // In milliseconds. A member that works needs a few round trips.
-const LIMIT_MS = 2_000;
+const TIMEOUT_MS = 2_000;
 
 /** How far a connection came. */
 interface Attempt {
@@ -54,7 +54,7 @@ function attempt({ host, port }: Endpoint, tls: ConnectionOptions | undefined): 
       end();
     });
   };
-  const tcp = connectTcp({ host, port, signal: AbortSignal.timeout(LIMIT_MS) }, () => {
+  const tcp = connectTcp({ host, port, signal: AbortSignal.timeout(TIMEOUT_MS) }, () => {
     if (tls === undefined) {
       speak(tcp);
       return;
@@ -88,7 +88,7 @@ export async function untrustedCertificates(
  * Why no connection to `endpoint` can be made. Undefined when one can be made, and when this has nothing to add to what the
  * helper says.
  */
-export async function explainConnection(endpoint: Endpoint, tls: TlsConfig): Promise<Cause | undefined> {
+export async function explainConnection(endpoint: Endpoint, tls: TlsConfig): Promise<Diagnostic | undefined> {
   // A link-local address names its interface, or the number of it.
   const [, zone] = endpoint.host.split('%');
   const interfaces = Object.entries(networkInterfaces());
@@ -96,11 +96,11 @@ export async function explainConnection(endpoint: Endpoint, tls: TlsConfig): Pro
     zone !== undefined &&
     !interfaces.some(([name, own]) => name === zone || own?.some(({ scopeid }) => String(scopeid) === zone))
   )
-    return new Cause(
-      'net-zone',
-      `this host has no network interface "${zone}"`,
-      'correct the interface in hosts',
-    );
+    return {
+      id: 'net-zone',
+      message: `this host has no network interface "${zone}"`,
+      remedy: 'correct the interface in hosts',
+    };
   if (!endpoint.secure) {
     const { at, error } = await attempt(endpoint, undefined);
     if (at === 'tcp') return explainRefusal(endpoint.host, error);
@@ -108,18 +108,13 @@ export async function explainConnection(endpoint: Endpoint, tls: TlsConfig): Pro
     const { sent } = at === 'done' ? { sent: [] } : await attempt(endpoint, { rejectUnauthorized: false });
     return sent.length === 0
       ? undefined
-      : new Cause('tls-no-tls', 'the member speaks TLS', 'set protocol = https');
+      : { id: 'tls-no-tls', message: 'the member speaks TLS', remedy: 'set protocol = https' };
   }
-  try {
-    return await explainTls(endpoint, tls);
-  } catch (error) {
-    if (error instanceof Cause) return error; // a file that cannot be used
-    throw error;
-  }
+  return explainTls(endpoint, tls).catch(asDiagnostic); // it throws for a file that cannot be used
 }
 
 /** Names the addresses of a host name that refuse the connection, because they may be the mistake. */
-function explainRefusal(host: string, error: unknown): Cause | undefined {
+function explainRefusal(host: string, error: unknown): Diagnostic | undefined {
   // Node tries all addresses and reports the failures together.
   const failures = error instanceof AggregateError ? error.errors : [error];
   const refused = failures.flatMap((one: NodeJS.ErrnoException & { address?: string }) =>
@@ -127,16 +122,16 @@ function explainRefusal(host: string, error: unknown): Cause | undefined {
   );
   if (refused.length === 0 || isIP(host) !== 0) return undefined;
   const isOwn = host !== 'localhost' && refused.every((address) => /^(127\.|::1$)/.test(address));
-  return new Cause(
-    'net-refused',
-    `connection refused by ${refused.join(' and ')}${isOwn ? ', which is this host itself' : ''}`,
-    isOwn
+  return {
+    id: 'net-refused',
+    message: `connection refused by ${refused.join(' and ')}${isOwn ? ', which is this host itself' : ''}`,
+    remedy: isOwn
       ? `correct the address of "${host}" in /etc/hosts, or write the address into hosts`
       : 'check that etcd runs there and that hosts and port are right',
-  );
+  };
 }
 
-async function explainTls(endpoint: Endpoint, tls: TlsConfig): Promise<Cause | undefined> {
+async function explainTls(endpoint: Endpoint, tls: TlsConfig): Promise<Diagnostic | undefined> {
   const { authorities, ownChain } = await loadTls(tls);
   const options = await makeTlsOptions(tls)(endpoint.host).catch(() => undefined);
   if (options === undefined) return undefined; // the helper says why it cannot use the files
@@ -155,11 +150,11 @@ async function explainTls(endpoint: Endpoint, tls: TlsConfig): Promise<Cause | u
   if (at === 'http2') {
     return tls.certFile === undefined || error !== undefined
       ? undefined
-      : new Cause(
-          'tls-revoked',
-          `the member closed the connection after it got the client certificate of cert "${tls.certFile}"`,
-          "see etcd's log: if the certificate is revoked (--client-crl-file), issue a new one",
-        );
+      : {
+          id: 'tls-revoked',
+          message: `the member closed the connection after it got the client certificate of cert "${tls.certFile}"`,
+          remedy: "see etcd's log: if the certificate is revoked (--client-crl-file), issue a new one",
+        };
   }
   // A handshake that does not ask for trust shows whether trust is missing, and the certificates that explain it.
   const { sent } = await attempt(endpoint, { ...options, rejectUnauthorized: false });
@@ -174,23 +169,24 @@ async function explainTls(endpoint: Endpoint, tls: TlsConfig): Promise<Cause | u
         });
   }
   if (/unsupported protocol/.test(text))
-    return new Cause(
-      'tls-version',
-      'the member speaks TLS below 1.2 only',
-      'enable TLS 1.2 or 1.3 on the member',
-    );
+    return {
+      id: 'tls-version',
+      message: 'the member speaks TLS below 1.2 only',
+      remedy: 'enable TLS 1.2 or 1.3 on the member',
+    };
   if (
     /wrong version|packet length|http request/.test(text) ||
     (await attempt(endpoint, undefined)).at === 'done'
   )
-    return new Cause(
-      'tls-no-tls',
-      'the member does not speak TLS',
-      'write https into its --listen-client-urls, or use its https port; set protocol = http only where no member speaks TLS',
-    );
-  return new Cause(
-    'tls-closed',
-    'the member closed the connection during the TLS handshake',
-    "see etcd's log; if the member does not speak TLS, set protocol = http",
-  );
+    return {
+      id: 'tls-no-tls',
+      message: 'the member does not speak TLS',
+      remedy:
+        'write https into its --listen-client-urls, or use its https port; set protocol = http only where no member speaks TLS',
+    };
+  return {
+    id: 'tls-closed',
+    message: 'the member closed the connection during the TLS handshake',
+    remedy: "see etcd's log; if the member does not speak TLS, set protocol = http",
+  };
 }

@@ -4,51 +4,50 @@ import type { Clock } from '../base/clock.ts';
 import { EtcdError } from '../base/errors.ts';
 import { silence } from '../cluster/member-failures.ts';
 import type { CallOptions, Header } from '../cluster/member.ts';
-import type { Config } from '../config/config.ts';
+import type { Endpoint } from '../config/config.ts';
 import type { AdminMember, Alarm, MemberStatus } from '../etcd/admin.ts';
-import type { Token } from '../etcd/token.ts';
-import { httpGet, type HttpAnswer } from './http.ts';
-import { CALL_LIMIT_MS, limited } from './call.ts';
+import { asEtcdError, CALL_TIMEOUT_MS, withTimeout } from './call.ts';
+import { untrustedCertificates } from './connection.ts';
+import { httpGet, type HttpResponse } from './http.ts';
+import type { Lock } from './lock.ts';
+import { type CertificateExpiry, expiryOf } from './tls/expiry.ts';
 
-// The time that a starting helper has for a login (config/timing.ts), without the questions that follow.
-const LOGIN_LIMIT_MS = 3_500;
+// The time that a starting helper has to authenticate (config/timing.ts), without the calls that follow.
+const AUTHENTICATION_TIMEOUT_MS = 3_500;
 
-/** What is known of one endpoint. */
-export interface SeenEndpoint {
-  readonly member: AdminMember;
-  /** False: it could not be reached, or it refused the login. */
-  readonly answers: boolean;
-  /** Undefined without a login, or when authentication is off. */
-  readonly token: Token | undefined;
+/** What is known of an endpoint that responds. */
+export interface Probe {
+  readonly endpoint: string;
+  readonly address: Endpoint;
+  /** The IP addresses of its host name. */
+  readonly resolved: readonly string[];
+  readonly tls: HttpResponse['tls'];
+  /** Undefined without a password, or when authentication is off. Only a JWT tells its TTL. */
+  readonly token: { readonly ttlMs: number | undefined } | undefined;
+  /** From the start of the connection until the password has been checked. */
+  readonly authenticationMs: number;
+  readonly roundTripMs: number;
   /** Undefined when the member shows it only to administrators of etcd, as 3.5.30 does with authentication on. */
   readonly status: MemberStatus | undefined;
   /** From the status, or from the member's health. Undefined when neither shows them. */
   readonly alarms: readonly Alarm[] | undefined;
   /** From the status, or from what the member tells over HTTP; undefined when neither has it. */
   readonly version: string | undefined;
-  /** From any answer. Undefined when even the lock's directory may not be read. */
+  /** From any response. Undefined when even the lock's directory may not be read. */
   readonly header: Header | undefined;
+  /** The wall clock of this node minus that of the member. Undefined when the member does not tell its time. */
+  readonly clockSkewMs: number | undefined;
 }
 
-/** An endpoint that answered, and the times that were measured. */
-export interface Look {
-  readonly seen: SeenEndpoint;
-  readonly addresses: readonly string[];
-  readonly roundTripMs: number;
-  /** From the start of the connection to the answer; with a login, this includes the check of the password. */
-  readonly loginMs: number;
-  readonly http: HttpAnswer | undefined;
-  /**
-   * Wall clock of this node minus wall clock of the member, in milliseconds. Undefined when the member does not tell
-   * its time.
-   */
-  readonly clockGapMs: number | undefined;
+export function roleOf({ isLearner, leaderId, header }: MemberStatus): 'leader' | 'follower' | 'learner' {
+  if (isLearner) return 'learner';
+  return leaderId === header.memberId ? 'leader' : 'follower';
 }
 
 /** Resolves to undefined for an answer that this user may not see. */
-async function ifAllowed<T>(asked: Promise<T>): Promise<T | undefined> {
+async function ifAllowed<T>(response: Promise<T>): Promise<T | undefined> {
   try {
-    return await asked;
+    return await response;
   } catch (error) {
     if (error instanceof EtcdError && (error.kind === 'permission' || error.kind === 'auth'))
       return undefined;
@@ -56,35 +55,35 @@ async function ifAllowed<T>(asked: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** The version in the HTTP answer, which needs no login: `{"etcdserver":"3.5.16","etcdcluster":"3.5.0"}`. */
-function versionIn(http: HttpAnswer | undefined): string | undefined {
+/** The version in the HTTP answer, which needs no authentication: `{"etcdserver":"3.5.16","etcdcluster":"3.5.0"}`. */
+function versionIn(http: HttpResponse | undefined): string | undefined {
   return /"etcdserver":"([^"]+)"/.exec(http?.body ?? '')?.[1];
 }
 
-/** The alarm in `/health`, which needs no login: `{"health":"false","reason":"ALARM NOSPACE"}`. */
-function alarmsIn(http: HttpAnswer | undefined): readonly Alarm[] | undefined {
+/** The alarm in `/health`, which needs no authentication: `{"health":"false","reason":"ALARM NOSPACE"}`. */
+function alarmsIn(http: HttpResponse | undefined): readonly Alarm[] | undefined {
   if (!/"health":/.test(http?.body ?? '')) return undefined;
   const alarm = /"reason":"ALARM ([A-Z]+)/.exec(http?.body ?? '')?.[1];
   return alarm === undefined ? [] : [{ memberId: '0', alarm }];
 }
 
 /** The quota in `/metrics`, in bytes: `etcd_server_quota_backend_bytes 2.147483648e+09`, or a negative number without a limit. */
-function quotaIn(http: HttpAnswer | undefined): number | undefined {
+function quotaIn(http: HttpResponse | undefined): number | undefined {
   const bytes = Number(/^etcd_server_quota_backend_bytes (\S+)/m.exec(http?.body ?? '')?.[1]);
   return Number.isNaN(bytes) ? undefined : bytes < 0 ? Infinity : bytes;
 }
 
-/** Asks one member. At the limit, the error names what the call waited for. */
-async function askOne<T>(
+/** Calls one member. At the timeout, the error names what the call waited for. */
+async function callMember<T>(
   member: AdminMember,
   clock: Clock,
   call: (options: CallOptions) => Promise<T>,
-  limitMs = CALL_LIMIT_MS,
+  timeoutMs = CALL_TIMEOUT_MS,
 ): Promise<T> {
   let silent: EtcdError | undefined;
   try {
-    return await limited(clock, call, limitMs, () => {
-      silent = silence(member.endpoint, limitMs, member.waitsFor?.());
+    return await withTimeout(clock, call, timeoutMs, () => {
+      silent = silence(member.endpoint, timeoutMs, member.waitsFor?.());
     });
   } catch (error) {
     throw silent ?? error;
@@ -101,62 +100,70 @@ async function addressesOf(host: string): Promise<readonly string[]> {
   return found.map(({ address }) => address);
 }
 
-/** What `lookAt` needs. */
-export interface LookTools {
-  readonly config: Config;
-  /** The lock's directory. It is read when the status is not shown. */
-  readonly directory: string;
-  readonly clock: Clock;
-  /** How often the member is asked for its status after the first time. The shortest time counts as the round trip. */
-  readonly timedQuestions: number;
-}
-
-/** Connects, logs in and asks for the status. Resolves to the failure when that is not possible. Only reads. */
-export async function lookAt(
+/**
+ * Connects, authenticates and reads the status. Resolves to the failure when that is not possible. Only reads.
+ * @param roundTrips how many calls are timed; the shortest counts
+ */
+export async function probeEndpoint(
   member: AdminMember,
-  { config, directory, clock, timedQuestions }: LookTools,
-): Promise<Look | EtcdError> {
+  { config, directory }: Pick<Lock, 'config' | 'directory'>,
+  clock: Clock,
+  roundTrips = 1,
+): Promise<Probe | EtcdError> {
+  const { endpoint, address } = member;
   try {
-    const askedAtMs = clock.now();
-    const token = await askOne(member, clock, (call) => member.logIn(call), LOGIN_LIMIT_MS);
-    const loginMs = clock.now() - askedAtMs;
-    const addresses = await addressesOf(member.address.host);
-    // Without a login, the first question also opens the connection. So only the later ones are timed, and the shortest
-    // time counts.
-    let status = await ifAllowed(askOne(member, clock, (call) => member.status(call)));
+    const startedAtMs = clock.now();
+    const token = await callMember(member, clock, (call) => member.logIn(call), AUTHENTICATION_TIMEOUT_MS);
+    const authenticationMs = clock.now() - startedAtMs;
+    const resolved = await addressesOf(address.host);
+    // Without a password, the first call also opens the connection. So it is not timed.
+    let status = await ifAllowed(callMember(member, clock, (call) => member.status(call)));
     let roundTripMs = Infinity;
-    for (let count = 0; count < timedQuestions; count += 1) {
+    for (let count = 0; count < roundTrips; count += 1) {
       const sentAtMs = clock.now();
-      status = await ifAllowed(askOne(member, clock, (call) => member.status(call)));
+      status = await ifAllowed(callMember(member, clock, (call) => member.status(call)));
       roundTripMs = Math.min(roundTripMs, clock.now() - sentAtMs);
     }
     const header =
       status?.header ??
-      (await ifAllowed(askOne(member, clock, (call) => member.readDirectory(directory, call))))?.header;
-    const get = (path: string): Promise<HttpAnswer | undefined> =>
-      limited(clock, ({ signal }) => httpGet(member.address, path, { tls: config.tls, signal })).catch(
+      (await ifAllowed(callMember(member, clock, (call) => member.readDirectory(directory, call))))?.header;
+    const get = (path: string): Promise<HttpResponse | undefined> =>
+      withTimeout(clock, ({ signal }) => httpGet(member.address, path, { tls: config.tls, signal })).catch(
         () => undefined,
       );
     const http = await get('/version');
+    // The date of an HTTP response has whole seconds, so half a second is added.
+    const clockSkewMs = http?.date && clock.wallNow() - http.date.getTime() - 500;
     const alarms = status === undefined ? alarmsIn(await get('/health')) : status.alarms;
     // The status has it from etcd 3.6 on.
     if (status !== undefined)
       status = { ...status, dbQuotaBytes: status.dbQuotaBytes ?? quotaIn(await get('/metrics')) };
-    const theirs = http?.date?.getTime();
+    // The member wrote the token's expiry by its own clock.
+    const theirNowMs = clock.wallNow() - (clockSkewMs ?? 0);
     return {
-      seen: {
-        ...{ member, answers: true, token, status, alarms, header },
-        version: status?.version ?? versionIn(http),
-      },
-      addresses,
+      endpoint,
+      address,
+      resolved,
+      tls: http?.tls,
+      token: token && { ttlMs: token.kind === 'simple' ? undefined : token.endsAtMs - theirNowMs },
+      authenticationMs,
       roundTripMs,
-      loginMs,
-      http,
-      // The date of an HTTP answer has whole seconds, so half a second is added.
-      clockGapMs: theirs === undefined ? undefined : clock.wallNow() - theirs - 500,
+      status,
+      alarms,
+      version: status?.version ?? versionIn(http),
+      header,
+      clockSkewMs,
     };
   } catch (error) {
-    if (error instanceof EtcdError) return error;
-    throw error;
+    return asEtcdError(error);
   }
+}
+
+/** The certificates that a member sends, also when TLS has refused them. */
+export async function memberCertificates(
+  { endpoint, address }: AdminMember,
+  probe: Probe | EtcdError,
+): Promise<CertificateExpiry[]> {
+  const sent = probe instanceof EtcdError ? await untrustedCertificates(address, probe) : probe.tls?.chain;
+  return sent?.map((certificate) => expiryOf('member', endpoint, certificate)) ?? [];
 }

@@ -9,7 +9,7 @@ import { certificatesFrom } from './connection.ts';
 import { isSelfSigned } from './tls/certificate.ts';
 
 /** What a member answers over HTTP. etcd answers HTTP on the same port as gRPC. */
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly body: string;
   /** The member's wall clock, in whole seconds; undefined when the answer has no date. */
   readonly date: Date | undefined;
@@ -27,7 +27,7 @@ export async function httpGet(
   { host, port, secure }: Endpoint,
   path: string,
   { tls, signal }: { readonly tls: TlsConfig; readonly signal: AbortSignal },
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const where = { host, port, path, signal, agent: false };
   const request = secure ? getSecure({ ...(await makeTlsOptions(tls)(host)), ...where }) : getPlain(where);
   request.on('error', () => undefined); // `once` has it

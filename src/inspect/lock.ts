@@ -1,5 +1,6 @@
+import type { Clock } from '../base/clock.ts';
 import type { System } from './system.ts';
-import type { Config, Endpoint } from '../config/config.ts';
+import type { Config } from '../config/config.ts';
 import { type ConfigChoice, loadConfig } from '../config/loader.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { ctdbFile } from '../ctdb/paths.ts';
@@ -19,7 +20,7 @@ export interface Lock {
   readonly name: string;
   readonly directory: string;
   readonly members: Members<AdminMember>;
-  /** The same members, for questions to each of them. */
+  /** The same members, for calls to each of them. */
   readonly each: readonly AdminMember[];
 }
 
@@ -27,12 +28,20 @@ export interface Lock {
 export const COMMAND_TIMEOUT_MS = 5_000;
 
 /**
- * The endpoints of the configuration, or those that DNS names.
- * @throws {SetupError} when DNS does not answer
+ * Makes the clients for the endpoints of the configuration, or for those that DNS names. The caller closes `members`.
+ * @throws {SetupError} when DNS names none
  */
-export async function findEndpoints(config: Config): Promise<readonly Endpoint[]> {
-  const { endpoints } = await withEndpoints(config);
-  return config.useOtherMembers ? endpoints : endpoints.slice(0, 1);
+export async function openLock(
+  named: Pick<Lock, 'config' | 'name' | 'directory'>,
+  clock: Clock,
+): Promise<Lock> {
+  const { endpoints } = await withEndpoints(named.config);
+  const config = {
+    ...named.config,
+    endpoints: named.config.useOtherMembers ? endpoints : endpoints.slice(0, 1),
+  };
+  const each = makeAdminMembers(config, config.endpoints);
+  return { ...named, config, members: new Members(each, clock, timingOf(config)), each };
 }
 
 /**
@@ -60,7 +69,5 @@ export async function findLock(
   const conf = await readCtdbConf(system.run, system.env);
   const { warnings, ...lock } = await nameLock(withLockString(choice, conf.lock, system.env), system);
   for (const warning of warnings) onWarning(warning);
-  const config = { ...lock.config, endpoints: await findEndpoints(lock.config) };
-  const each = makeAdminMembers(config, config.endpoints);
-  return { ...lock, config, members: new Members(each, system.clock, timingOf(lock.config)), each };
+  return openLock(lock, system.clock);
 }

@@ -1,5 +1,5 @@
 // What `check` finds on real members: things broken one at a time, and mended as it says. Most of it runs in this process;
-// test/integration/check-connection.test.ts has the connections.
+// test/integration/check-connection.test.ts has the connections, and test/unit/commands/check the verdicts.
 import assert from 'node:assert/strict';
 import { chmod, copyFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -64,7 +64,7 @@ void describe('a cluster without logins', () => {
     const held = await revision();
     const { shown } = await runOnTerminal(['check'], bench.environment, '');
     assert.ok(shown.includes('\u001b[32mok'));
-    assert.match(shown, /asking 127\.0\.0\.1/);
+    assert.match(shown, /connecting to etcd/);
     assert.match(shown, new RegExp(`held by \\S+, pid ${holder.pid}`));
     const plain = await runOnTerminal(['check'], { ...bench.environment, NO_COLOR: '1' }, '');
     assert.ok(!plain.shown.includes('\u001b[32m'));
@@ -104,28 +104,6 @@ void describe('a cluster without logins', () => {
     assert.deepEqual([spare(all), spare(one)], ['1', '0']);
   });
 
-  test('more hosts than members, and only one answers: a problem, as for the helper', async () => {
-    const hosts = [cluster.member(0).endpoint, '127.0.0.1:1', '127.0.0.1:2', '127.0.0.1:3'].join();
-    const node = await CheckedNode.make({ ...ON(cluster), hosts });
-    assert.equal(withId(await check(node), 'etcd-stores')[0]?.verdict, 'problem');
-  });
-
-  test('a member that no host leads to is a warning, whose remedy knows names that lead to one member', async () => {
-    const { endpoint, clientPort } = cluster.member(0);
-    const node = await CheckedNode.make({ ...ON(cluster), hosts: endpoint });
-    const missing = withId(await check(node), 'members-missing');
-    assert.deepEqual(
-      missing.map(({ remedy }) => /^add /.test(remedy)),
-      [true, true],
-    );
-    await node.configure({ ...ON(cluster), hosts: `${endpoint}, localhost:${clientPort}` });
-    const twins = withId(await check(node), 'members-missing');
-    assert.deepEqual(
-      twins.map(({ remedy }) => /lead to one member/.test(remedy)),
-      [true, true],
-    );
-  });
-
   test("the Python helper's lock in API v2 is a warning, also of status", async () => {
     const node = await CheckedNode.make(ON(cluster));
     const url = `http://${cluster.member(0).endpoint}/v2/keys${DIRECTORY}1`;
@@ -134,15 +112,6 @@ void describe('a cluster without logins', () => {
     assert.match((await runAdmin(['status'], { CTDB_BASE: node.base })).stderr, /\[warn-python]/);
     await fetch(url, { method: 'DELETE' });
     assert.deepEqual(verdictsOf(await check(node), 'python-lock'), []);
-  });
-
-  test('a key without a lease in the directory is a problem with its etcdctl del', async () => {
-    for (const key of [`${DIRECTORY}it's\u001b`, `${DIRECTORY}behind`])
-      await cluster.etcdctl(['put', key, 'x']);
-    const found = withId(await check(await CheckedNode.make(ON(cluster))), 'holder-forever');
-    const remedies = [`run etcdctl del $'${DIRECTORY}it\\'s\\u001b'`, `run etcdctl del ${DIRECTORY}behind`];
-    assert.deepEqual([found[0]?.verdict, found.map(({ remedy }) => remedy)], ['problem', remedies]);
-    await cluster.etcdctl(['del', '--prefix', DIRECTORY]);
   });
 
   test('a client of etcd that holds the lock is a problem, because no node can lead', async () => {
@@ -157,22 +126,7 @@ void describe('a cluster without logins', () => {
   /** What `check` makes of a cluster lock in ctdb.conf. */
   for (const [what, conf, verdict, id] of [
     ['this helper with its identity', `!${HELPER} --name CHECK --cluster-id @ID -v`, 'ok', 'ctdb-ok'],
-    ['this helper', `!${HELPER} -v`, 'warning', 'ctdb-identity'],
-    ['this helper with a name only', `!${HELPER} --name CHECK`, 'warning', 'ctdb-identity'],
-    ['this helper without its !', HELPER, 'problem', 'ctdb-bang'],
-    ['this helper in quotes', `"!${HELPER}"`, 'problem', 'ctdb-quotes'],
-    ['this helper in curly quotes', `\u201c!${HELPER}\u201d`, 'problem', 'ctdb-quotes'],
-    ['this helper behind a space', `! ${HELPER}`, 'problem', 'ctdb-space'],
-    ['this helper without its path', '!ctdb_etcd_lock', 'problem', 'ctdb-path'],
-    ['misspelled', '!/usr/libexec/ctdb/ctdb_etcd_lok', 'problem', 'ctdb-path'],
-    ['another program that is not there', '!/x/lock', 'problem', 'ctdb-path'],
     ['not there', '!/x/ctdb_etcd_lock', 'problem', 'ctdb-program'],
-    ['a file', '/clusterfs/lock', 'warning', 'ctdb-other'],
-    ['another helper', '!/usr/bin/env lock', 'warning', 'ctdb-other'],
-    ['with arguments in quotes', `!${HELPER} -c "/a b"`, 'problem', 'ctdb-quotes'],
-    ['with an unknown option', `!${HELPER} --verbos`, 'problem', 'ctdb-arguments'],
-    ['with a name that has no option', `!${HELPER} FILES`, 'problem', 'ctdb-arguments'],
-    ['a command for administrators', `!${HELPER} check`, 'problem', 'ctdb-arguments'],
     ['with a file that is not there', `!${HELPER} -c /nowhere`, 'problem', 'conf-missing'],
     ['with another name', `!${HELPER} --name OTHER`, 'problem', 'conf-identity'],
     ['with another cluster', `!${HELPER} --cluster-id deadbeef`, 'problem', 'etcd-cluster'],
@@ -199,14 +153,6 @@ void describe('a cluster without logins', () => {
     await bench.hold();
     const json = await check(node);
     assert.deepEqual([verdictsOf(json, 'ctdb-rival'), verdictsOf(json, 'holder-ttl')], [[], ['warning']]);
-  });
-
-  test('a leader of CTDB that has not gone over to this lock yet is no problem', async () => {
-    const node = await CheckedNode.make(ON(cluster));
-    await node.write('ctdb.conf', '[cluster]\n cluster lock = /lock\n');
-    node.programs.ctdb = (args) => (args.includes('getreclock') ? '/lock\n' : '0\n');
-    const json = await check(node);
-    assert.deepEqual([verdictsOf(json, 'ctdb-running'), verdictsOf(json, 'ctdb-rival')], [['ok'], []]);
   });
 
   test('a mistake in ctdb.conf is found while etcd is down', async () => {
@@ -271,11 +217,6 @@ void describe('a cluster without logins', () => {
     await chmod(file, 0o666);
     const [found] = withId(await check(node), 'config-writable');
     assert.deepEqual([found?.verdict, found?.remedy], ['warning', `run chmod go-w ${file}`]);
-  });
-
-  test('a lock that has the name of this host is a warning, because other nodes may do the same', async () => {
-    const node = await CheckedNode.make({ ...ON(cluster), netbios_name: 'Node1' });
-    assert.deepEqual(verdictsOf(await check(node), 'name-own'), ['warning']);
   });
 
   test('a full database is a problem, and the recipe of docs/etcd.md mends it', async () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { EtcdError } from '../../src/base/errors.ts';
-import { lookAt } from '../../src/inspect/endpoint.ts';
+import { probeEndpoint } from '../../src/inspect/endpoint.ts';
 import { makeAdminMembers } from '../../src/etcd/admin-client.ts';
 import { lookForV2Lock } from '../../src/etcd/v2-lock.ts';
 import { makeRealClock } from '../../src/process/real-clock.ts';
@@ -27,9 +27,9 @@ void describe('etcd 3.6', () => {
       assert.equal((await errorOf(member.status(withinMs()))).kind, 'permission');
       const clock = makeRealClock();
       const directory = '/_locks/_ctdb/X/';
-      const look = await lookAt(member, { config, directory, clock, timedQuestions: 1 });
+      const look = await probeEndpoint(member, { config, directory }, clock);
       assert.ok(!(look instanceof EtcdError));
-      const { status, version, header } = look.seen;
+      const { status, version, header } = look;
       assert.deepEqual([status, version, header?.clusterId], [undefined, '3.6.11', '1']);
     } finally {
       member.close();

@@ -7,7 +7,7 @@ const SRC = new URL('../../src/', import.meta.url);
 
 /** Where the source names the identifier of a message. */
 const NAMED = [
-  /\breport\s*\.(?:ok|note|warning|problem)\(\s*'([^']+)'/g,
+  /\b(?:ok|note|warning|problem)\(\s*'([^']+)'/g,
   /\bid: '([^']+)'/g,
   /\b(?:new (?:TlsFile|Setup|Usage)Error|problem|configError|warnOnce|formatLine)\(\s*'([a-z0-9-]+)'/g,
   /\b(?:log|complain)\.\w+\(\s*'([^']+)'/g,

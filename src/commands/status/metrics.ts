@@ -1,5 +1,5 @@
-import { certificatesShown, type CertificateEnd } from '../../inspect/tls/expiry.ts';
-import type { Look } from '../../inspect/endpoint.ts';
+import type { CertificateExpiry } from '../../inspect/tls/expiry.ts';
+import type { Probe } from '../../inspect/endpoint.ts';
 import type { CtdbLeader } from '../../ctdb/leader.ts';
 import { type LockView, leaseText } from '../../inspect/lock-view.ts';
 import { printable } from '../../cli/output.ts';
@@ -46,8 +46,8 @@ export interface Observation {
   readonly view?: LockView;
   readonly leader?: CtdbLeader;
   /** By endpoint; undefined for an endpoint that does not answer. */
-  readonly members?: readonly (readonly [endpoint: string, look: Look | undefined])[];
-  readonly certificates?: readonly CertificateEnd[];
+  readonly members?: readonly (readonly [endpoint: string, probe: Probe | undefined])[];
+  readonly certificates?: readonly CertificateExpiry[];
   readonly isHeldHere?: boolean;
   readonly tookMs: number;
 }
@@ -64,9 +64,6 @@ const seconds = (ms: number): number => Math.round(ms) / 1_000;
  */
 export function metricsText(seen: Observation): string {
   const { version, lock = '', view, leader, members = [], certificates = [], tookMs } = seen;
-  const ends = members.flatMap(([endpoint, look]) =>
-    certificatesShown(endpoint, look?.http?.tls?.chain ?? []),
-  );
   const metrics: Metrics = {
     build_info: [[{ version, lock: printable(lock) }, 1]],
     up: view !== undefined,
@@ -75,12 +72,10 @@ export function metricsText(seen: Observation): string {
     held_by_this_node: view && (seen.isHeldHere ?? false),
     ctdb_leader_agrees: leader && view && agrees(leader, view),
     ...memberMetrics(members),
-    certificate_expiry_timestamp_seconds: [...certificates, ...ends].map(
-      ({ kind, where, subject, endsAtMs }) => [
-        { kind, where, subject: printable(subject) },
-        seconds(endsAtMs),
-      ],
-    ),
+    certificate_expiry_timestamp_seconds: certificates.map(({ kind, where, subject, expiresAtMs }) => [
+      { kind, where, subject: printable(subject) },
+      seconds(expiresAtMs),
+    ]),
   };
   const lines = Object.entries(HELP).flatMap(([suffix, help]) => {
     const name = `ctdb_etcd_lock_${suffix}`;
@@ -127,19 +122,19 @@ function lockMetrics({ contenders, revision }: LockView): Metrics {
 }
 
 function memberMetrics(members: NonNullable<Observation['members']>): Metrics {
-  const each = (value: (look: Look) => Value): Sample[] =>
-    members.map(([endpoint, look]) => [{ endpoint }, look && value(look)]);
+  const each = (value: (probe: Probe) => Value): Sample[] =>
+    members.map(([endpoint, probe]) => [{ endpoint }, probe && value(probe)]);
   return {
-    member_reachable: members.map(([endpoint, look]) => [{ endpoint }, look !== undefined]),
+    member_reachable: members.map(([endpoint, probe]) => [{ endpoint }, probe !== undefined]),
     member_round_trip_seconds: each(({ roundTripMs }) => Math.round(roundTripMs * 10) / 10_000),
-    member_has_leader: each(({ seen: { status } }) => status && status.leaderId !== '0'),
-    member_alarms: each(({ seen }) => seen.alarms?.length),
-    member_database_bytes: each(({ seen }) => seen.status?.dbSizeBytes),
-    member_database_quota_bytes: each(({ seen: { status } }) => {
+    member_has_leader: each(({ status }) => status && status.leaderId !== '0'),
+    member_alarms: each(({ alarms }) => alarms?.length),
+    member_database_bytes: each(({ status }) => status?.dbSizeBytes),
+    member_database_quota_bytes: each(({ status }) => {
       return status?.dbQuotaBytes === Infinity ? undefined : status?.dbQuotaBytes;
     }),
-    member_info: members.flatMap(([endpoint, look]) => {
-      const version = look?.seen.version;
+    member_info: members.flatMap(([endpoint, probe]) => {
+      const version = probe?.version;
       return version === undefined ? [] : [[{ endpoint, version }, 1]];
     }),
   };

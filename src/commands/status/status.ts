@@ -1,8 +1,8 @@
 import { sleepUntil } from '../../base/clock.ts';
 import { DiagnosticError, EtcdError } from '../../base/errors.ts';
-import { certificatesOf, certificatesShown } from '../../inspect/tls/expiry.ts';
-import { untrustedCertificates } from '../../inspect/connection.ts';
-import { lookAt } from '../../inspect/endpoint.ts';
+import { certificatesOf } from '../../inspect/tls/expiry.ts';
+import { asEtcdError } from '../../inspect/call.ts';
+import { memberCertificates, probeEndpoint } from '../../inspect/endpoint.ts';
 import { type Args, choiceOf } from '../../cli/table.ts';
 import {
   type CommandContext,
@@ -12,7 +12,7 @@ import {
   warnOn,
 } from '../context.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
-import { lookForV2Lock } from '../../etcd/v2-lock.ts';
+import { findV2Lock } from '../../etcd/v2-lock.ts';
 import { metricsText, type Observation } from './metrics.ts';
 import { type LockView, viewLock, withPnn } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
@@ -56,11 +56,9 @@ function look(lock: Lock, { clock }: CommandContext): Promise<LockView> {
 }
 
 /** Says when Samba's Python helper holds the lock, which API v3 does not show. */
-async function warnOfV2Lock({ config, name }: Lock, { clock, err }: CommandContext): Promise<void> {
-  const warning = (id: string, text: string): void => {
-    err.write(`Warning: ${text} [${id}]\n`);
-  };
-  await lookForV2Lock(config, name, { clock, log: { warning } }, clock.now() + COMMAND_TIMEOUT_MS);
+async function warnOfV2Lock({ config, name }: Lock, context: CommandContext): Promise<void> {
+  const found = await findV2Lock(config, name, context.clock, context.clock.now() + COMMAND_TIMEOUT_MS);
+  if (found) warnOn(context)(found);
 }
 
 /** Writes a line for each change until it is interrupted, or until nobody can read the lines any more. */
@@ -134,31 +132,23 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
   const { config, directory, members, each } = lock;
   try {
     // Not at the same time: a call that gets no answer in time closes its connection, and with it the other calls there.
-    const view = await look(lock, context).then(
-      (found) => withPnn(found, host.hostName, run),
-      (error: unknown) => {
-        if (error instanceof EtcdError) return error;
-        throw error;
-      },
-    );
-    const certificates = await certificatesOf(config.tls);
-    const [leader, looks] = await Promise.all([
+    const view = await look(lock, context).then((found) => withPnn(found, host.hostName, run), asEtcdError);
+    const [leader, probed] = await Promise.all([
       ctdbLeader(run),
       Promise.all(
         each.map(async (member) => {
-          const found = await lookAt(member, { config, directory, clock, timedQuestions: 1 });
-          if (!(found instanceof EtcdError)) return [member.endpoint, found] as const;
-          const untrusted = await untrustedCertificates(member.address, found);
-          certificates.push(...certificatesShown(member.endpoint, untrusted));
-          return [member.endpoint, undefined] as const;
+          const probe = await probeEndpoint(member, lock, clock);
+          return { endpoint: member.endpoint, probe, sent: await memberCertificates(member, probe) };
         }),
       ),
     ]);
     const seen = {
       lock: directory.slice(0, -1),
-      certificates,
+      certificates: [...(await certificatesOf(config.tls)), ...probed.flatMap(({ sent }) => sent)],
       leader,
-      members: looks,
+      members: probed.map(
+        ({ endpoint, probe }) => [endpoint, probe instanceof EtcdError ? undefined : probe] as const,
+      ),
     };
     if (view instanceof EtcdError) {
       write(seen);

@@ -1,5 +1,6 @@
 /** What a certificate says, and what OpenSSL and etcd make of it. */
 import type { X509Certificate } from 'node:crypto';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 
 // Extended key usages (RFC 5280, section 4.2.1.12).
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
@@ -25,6 +26,9 @@ export function commonNameIn(name: string | undefined): string | undefined {
 export function nameInLine(name: string | undefined): string {
   return name === undefined || name === '' ? 'without a name' : name.replaceAll('\n', ', ');
 }
+
+/** The common name, or else the whole name. */
+export const shortName = (name: string | undefined): string => commonNameIn(name) ?? nameInLine(name);
 
 /** True when `issuer` has signed it. `checkIssued` also requires an authority, which may be the mistake. */
 export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
@@ -69,62 +73,44 @@ function mayServe({ keyUsage }: X509Certificate, usage: string): boolean {
   return usages.includes(usage) || (usage === CLIENT_AUTH && usages.includes(ANY_USAGE));
 }
 
-// id-ce-keyUsage (RFC 5280, section 4.2.1.3) in DER: the identifier, `critical` or not, and in an OCTET STRING the BIT
-// STRING, whose first byte of bits is taken.
-const KEY_USAGE = /0603551d0f(?:0101ff)?04..03....(..)/;
-const FOR_TLS = 0x80 | 0x20 | 0x08; // digitalSignature, keyEncipherment, keyAgreement
-const FOR_CERTIFICATES = 0x04; // keyCertSign
-
-function allows({ raw }: X509Certificate, bits: number): boolean {
-  const found = KEY_USAGE.exec(raw.toString('hex'))?.[1];
-  return found === undefined || (Number.parseInt(found, 16) & bits) !== 0;
-}
-
 /** The part of a certificate in a TLS connection. */
-export type Role = 'server' | 'client' | 'authority';
+export type Role = 'server' | 'client' | 'ca';
 
-/** Something that is wrong with a certificate: the identifier, a clause that follows its name, and the remedy. */
-type Fault = readonly [id: string, clause: string, remedy: string];
-
-/** What makes OpenSSL or etcd refuse a certificate in that role; undefined when nothing does. */
-export function faultOf(certificate: X509Certificate, role: Role, now = new Date()): Fault | undefined {
-  if (now > certificate.validToDate)
-    return ['tls-expired', 'has expired', "renew it, or correct this host's clock"];
-  if (now < certificate.validFromDate)
-    return ['tls-early', 'is not yet valid', "correct this host's clock, or the certificate"];
+/**
+ * What makes OpenSSL or etcd refuse a certificate in that role, as far as Node shows it.
+ * @param called its name in the message
+ */
+export function faultOf(
+  certificate: X509Certificate,
+  role: Role,
+  called: string,
+  wallNowMs = Date.now(),
+): (Diagnostic & { readonly remedy: string }) | undefined {
+  const fault = (id: string, clause: string, remedy: string) => ({
+    id,
+    message: `${called} ${clause}`,
+    remedy,
+  });
+  if (wallNowMs > certificate.validToDate.getTime())
+    return fault('tls-expired', 'has expired', "renew it, or correct this host's clock");
+  if (wallNowMs < certificate.validFromDate.getTime())
+    return fault('tls-early', 'is not yet valid', "correct this host's clock, or the certificate");
   const key = weakKeyOf(certificate);
-  if (key !== undefined) return ['tls-weak', `has ${key}, which TLS refuses`, STRONG_KEY];
+  if (key !== undefined) return fault('tls-weak', `has ${key}, which TLS refuses`, STRONG_KEY);
   const digest = weakDigestOf(certificate);
-  if (digest !== undefined) return ['tls-weak', `is signed with ${digest}, which TLS refuses`, STRONG_DIGEST];
-  return role === 'authority' ? faultOfAuthority(certificate) : faultOfPeer(certificate, role);
-}
-
-function faultOfPeer(certificate: X509Certificate, role: 'server' | 'client'): Fault | undefined {
+  if (digest !== undefined)
+    return fault('tls-weak', `is signed with ${digest}, which TLS refuses`, STRONG_DIGEST);
+  if (role === 'ca') {
+    // `ca` is OpenSSL's X509_check_ca, which reads both extensions.
+    const remedy = 'reissue it with basicConstraints = critical, CA:true and keyUsage = keyCertSign';
+    return certificate.ca ? undefined : fault('tls-usage', 'may not sign certificates', remedy);
+  }
   const strange = role === 'client' ? strangeKeyOf(certificate) : undefined;
-  if (strange !== undefined) return ['tls-weak', `has ${strange}, which etcd cannot use`, STRONG_KEY];
-  if (!mayServe(certificate, role === 'client' ? CLIENT_AUTH : SERVER_AUTH)) {
-    const clause = `is not for ${role}s: its extendedKeyUsage has no ${role}Auth`;
-    return ['tls-usage', clause, 'reissue it with extendedKeyUsage = serverAuth, clientAuth'];
-  }
-  return allows(certificate, FOR_TLS)
-    ? undefined
-    : [
-        'tls-usage',
-        'is not for TLS: its keyUsage has no digitalSignature',
-        'reissue it with keyUsage = digitalSignature',
-      ];
-}
-
-function faultOfAuthority(certificate: X509Certificate): Fault | undefined {
-  if (!allows(certificate, FOR_CERTIFICATES)) {
-    const clause = 'may not sign certificates: its keyUsage has no keyCertSign';
-    return ['tls-usage', clause, 'reissue it with keyUsage = keyCertSign'];
-  }
-  return certificate.ca
-    ? undefined
-    : [
-        'tls-usage',
-        'is no authority: its basicConstraints have no CA:true',
-        'reissue it with basicConstraints = critical, CA:true',
-      ];
+  if (strange !== undefined) return fault('tls-weak', `has ${strange}, which etcd cannot use`, STRONG_KEY);
+  if (mayServe(certificate, role === 'client' ? CLIENT_AUTH : SERVER_AUTH)) return undefined;
+  return fault(
+    'tls-usage',
+    `is not for ${role}s: its extendedKeyUsage has no ${role}Auth`,
+    'reissue it with extendedKeyUsage = serverAuth, clientAuth',
+  );
 }

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import { quote } from '../../base/quote.ts';
-import { Cause } from '../cause.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import { faultOf, isIssuedBy, isSelfSigned, nameInLine, type Role } from './certificate.ts';
 
 /** What is known of a member whose certificate TLS does not trust. */
@@ -35,7 +35,7 @@ function chainOf({ sent, authorities, caFile }: Shown): Link[] {
     chain.push(
       chain.length === 0
         ? { certificate, called: "the member's certificate", role: 'server' }
-        : { certificate, called, role: 'authority' },
+        : { certificate, called, role: 'ca' },
     );
     const known = [...authorities, ...sent].filter(isNew);
     next = isTrusted ? undefined : known.find((one) => isIssuedBy(certificate, one));
@@ -44,16 +44,16 @@ function chainOf({ sent, authorities, caFile }: Shown): Link[] {
 }
 
 /** Names the authority that is missing at the top of the chain. */
-function unknownAuthority(top: Link | undefined, { authorities, caFile }: Shown): Cause {
+function unknownAuthority(top: Link | undefined, { authorities, caFile }: Shown): Diagnostic {
   const notThere =
     caFile === undefined ? "not one of the system's authorities" : `not in ca_cert "${caFile}"`;
-  const refuse = (found: string, missing: string, otherwise = ''): Cause =>
-    new Cause(
-      'tls-authority',
-      `the member's certificate ${found}`,
+  const refuse = (found: string, missing: string, otherwise = ''): Diagnostic => ({
+    id: 'tls-authority',
+    message: `the member's certificate ${found}`,
+    remedy:
       (caFile === undefined ? `set ca_cert to a PEM file with ${missing}` : `put ${missing} into ca_cert`) +
-        otherwise,
-    );
+      otherwise,
+  });
   if (top === undefined)
     return refuse('is signed by an unknown authority', 'the certificate of the authority that signed it');
   const { certificate, role } = top;
@@ -78,27 +78,38 @@ function unknownAuthority(top: Link | undefined, { authorities, caFile }: Shown)
  * Says why TLS does not trust a member's certificate: which certificate, what is wrong, what to do.
  * @param text OpenSSL's (`crypto/x509/x509_txt.c`)
  */
-export function explainDistrust(text: string, shown: Shown): Cause {
+export function explainDistrust(text: string, shown: Shown): Diagnostic {
   const chain = chainOf(shown);
   if (/self.signed|unable to (get|verify)|signature failure/.test(text))
     return unknownAuthority(chain.at(-1), shown);
   if (/subtree violation|name constraint/.test(text)) {
     const names = shown.sent[0]?.subjectAltName?.replaceAll('IP Address:', 'IP:') ?? 'none';
-    return new Cause(
-      'tls-constraints',
-      `an authority of the member's certificate may not issue it for its names (${names}): its nameConstraints exclude them`,
-      'issue the certificate for permitted names, or from another authority',
-    );
+    return {
+      id: 'tls-constraints',
+      message: `an authority of the member's certificate may not issue it for its names (${names}): its nameConstraints exclude them`,
+      remedy: 'issue the certificate for permitted names, or from another authority',
+    };
   }
   if (/path length/.test(text))
-    return new Cause(
-      'tls-usage',
-      "an authority of the member's certificate has a pathlen that allows fewer intermediate certificates",
-      'issue the certificate from a higher authority, or raise that pathlen',
-    );
+    return {
+      id: 'tls-usage',
+      message:
+        "an authority of the member's certificate has a pathlen that allows fewer intermediate certificates",
+      remedy: 'issue the certificate from a higher authority, or raise that pathlen',
+    };
   for (const { certificate, called, role } of chain) {
-    const [id, clause, remedy] = faultOf(certificate, role) ?? [];
-    if (id !== undefined) return new Cause(id, `${called} ${clause ?? ''}`, remedy ?? '');
+    const fault = faultOf(certificate, role, called);
+    if (fault !== undefined) return fault;
   }
-  return new Cause('tls-distrust', `TLS does not trust the member's certificate: ${text}`, 'reissue it');
+  if (/certificate purpose/.test(text))
+    return {
+      id: 'tls-usage',
+      message: "the key usage of the member's certificate, or of its CA, does not allow a TLS server",
+      remedy: 'reissue it with keyUsage = digitalSignature and extendedKeyUsage = serverAuth, clientAuth',
+    };
+  return {
+    id: 'tls-distrust',
+    message: `TLS does not trust the member's certificate: ${text}`,
+    remedy: 'reissue it',
+  };
 }

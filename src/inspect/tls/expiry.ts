@@ -1,11 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
 import type { TlsConfig } from '../../config/config.ts';
-import { Cause } from '../cause.ts';
-import { commonNameIn, nameInLine } from './certificate.ts';
+import { DiagnosticError } from '../../base/errors.ts';
+import { shortName } from './certificate.ts';
 import { readPemFile } from './pem-file.ts';
 
 /** A certificate that the lock needs, and when it expires. */
-export interface CertificateEnd {
+export interface CertificateExpiry {
   /** `ca_cert` and `cert` are files of the configuration. `member` is a certificate that a member sent. */
   readonly kind: 'ca_cert' | 'cert' | 'member';
   /** The path of the file, or the endpoint of the member. */
@@ -13,14 +13,14 @@ export interface CertificateEnd {
   /** The common name, or the whole subject when there is no common name. */
   readonly subject: string;
   /** Milliseconds of wall-clock time since 1970. */
-  readonly endsAtMs: number;
+  readonly expiresAtMs: number;
 }
 
 /**
  * The certificates in the files of the configuration. A file that cannot be read gives none; `check` reports the
  * reason.
  */
-export async function certificatesOf({ caFile, certFile }: TlsConfig): Promise<CertificateEnd[]> {
+export async function certificatesOf({ caFile, certFile }: TlsConfig): Promise<CertificateExpiry[]> {
   return [
     ...(caFile === undefined ? [] : await inFile('ca_cert', caFile)),
     // Only the first certificate is the client's own. Intermediate authorities follow it.
@@ -28,22 +28,21 @@ export async function certificatesOf({ caFile, certFile }: TlsConfig): Promise<C
   ];
 }
 
-async function inFile(kind: 'ca_cert' | 'cert', path: string): Promise<CertificateEnd[]> {
+async function inFile(kind: 'ca_cert' | 'cert', path: string): Promise<CertificateExpiry[]> {
   try {
     const { certificates } = await readPemFile({ key: kind, path });
-    return certificates.map(({ certificate }) => endOf(kind, path, certificate));
+    return certificates.map(({ certificate }) => expiryOf(kind, path, certificate));
   } catch (error) {
-    if (error instanceof Cause) return [];
+    if (error instanceof DiagnosticError) return [];
     throw error;
   }
 }
 
-function endOf(kind: CertificateEnd['kind'], where: string, certificate: X509Certificate): CertificateEnd {
-  const subject = commonNameIn(certificate.subject) ?? nameInLine(certificate.subject);
-  return { kind, where, subject, endsAtMs: certificate.validToDate.getTime() };
-}
-
-/** The certificates that a member sent: its own, and the intermediate ones. */
-export function certificatesShown(endpoint: string, sent: readonly X509Certificate[]): CertificateEnd[] {
-  return sent.map((certificate) => endOf('member', endpoint, certificate));
+export function expiryOf(
+  kind: CertificateExpiry['kind'],
+  where: string,
+  certificate: X509Certificate,
+): CertificateExpiry {
+  const subject = shortName(certificate.subject);
+  return { kind, where, subject, expiresAtMs: certificate.validToDate.getTime() };
 }

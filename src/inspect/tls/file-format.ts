@@ -1,5 +1,5 @@
 import { shellWord } from '../../base/shell-word.ts';
-import { Cause } from '../cause.ts';
+import { DiagnosticError } from '../../base/errors.ts';
 import type { NamedFile } from './pem.ts';
 
 /** The options of the command that takes the wanted part from a PKCS#12 file, by the key of the configuration. */
@@ -47,9 +47,9 @@ export function converted(command: string, path: string, suffix = '.pem'): strin
   return `convert it, and use the new file: ${filledIn}`;
 }
 
-/** @throws {Cause} for a file that is not PEM */
+/** @throws {DiagnosticError} for a file that is not PEM */
 export function refuseOtherFormats(bytes: Buffer, { key, path }: NamedFile): void {
   const found = formatOf(bytes, key);
   if (found !== undefined)
-    throw new Cause('tls-format', `${key} "${path}" is ${found[0]}`, converted(found[1], path));
+    throw new DiagnosticError('tls-format', `${key} "${path}" is ${found[0]}`, converted(found[1], path));
 }

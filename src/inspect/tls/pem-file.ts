@@ -1,9 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import { errorText } from '../../base/errors.ts';
+import { DiagnosticError, errorText } from '../../base/errors.ts';
 import { readFileInTime } from '../../base/read-file.ts';
-import { Cause } from '../cause.ts';
 import { converted, refuseOtherFormats } from './file-format.ts';
-import { bytesOf, type NamedFile, type PemBlock, pemBlocks, wrongLine } from './pem.ts';
+import { bytesOf, type NamedFile, type FiledBlock, intactBlocks, wrongLine } from './pem.ts';
 
 /** A certificate, and its line in the file. */
 export interface FiledCertificate {
@@ -14,7 +13,7 @@ export interface FiledCertificate {
 /** The content of a PEM file. */
 export interface PemFile {
   readonly certificates: readonly FiledCertificate[];
-  readonly privateKeys: readonly PemBlock[];
+  readonly privateKeys: readonly FiledBlock[];
   /** The first lines of lists of revoked certificates, which nothing reads. */
   readonly revocationLines: readonly number[];
 }
@@ -36,7 +35,7 @@ function remedyFor(label: string, path: string): string {
     : 'remove that block, or label it CERTIFICATE if it is one';
 }
 
-function certificateIn(block: PemBlock, file: NamedFile): FiledCertificate {
+function certificateIn(block: FiledBlock, file: NamedFile): FiledCertificate {
   const { line } = block;
   const bytes = bytesOf(block, file);
   let certificate: X509Certificate;
@@ -54,20 +53,24 @@ function certificateIn(block: PemBlock, file: NamedFile): FiledCertificate {
 /**
  * Reads a whole PEM file. A block that may have been meant as a certificate is never skipped: without it TLS refuses
  * members, and no message says why.
- * @throws {Cause}
+ * @throws {DiagnosticError}
  */
 export async function readPemFile(file: NamedFile): Promise<PemFile> {
   const { key, path } = file;
   const { bytes } = await readFileInTime(path, LARGEST_FILE_BYTES).catch((error: unknown) => {
-    throw new Cause('tls-file', `cannot read ${key} "${path}": ${errorText(error)}`, `correct ${key}`);
+    throw new DiagnosticError(
+      'tls-file',
+      `cannot read ${key} "${path}": ${errorText(error)}`,
+      `correct ${key}`,
+    );
   });
   refuseOtherFormats(bytes, file);
-  const blocks = pemBlocks(bytes.toString('latin1'), file);
+  const blocks = intactBlocks(bytes.toString('latin1'), file);
   const strange = blocks.find(({ label }) => !CERTIFICATE.test(label) && !BESIDE.test(label));
   if (strange !== undefined) {
     const { label, line } = strange;
     const found = `${key} "${path}" line ${line} begins a ${label}, want a CERTIFICATE`;
-    throw new Cause('tls-pem-line', found, remedyFor(label, path));
+    throw new DiagnosticError('tls-pem-line', found, remedyFor(label, path));
   }
   return {
     certificates: blocks

@@ -2,48 +2,71 @@ import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { TlsConfig } from '../../config/config.ts';
 import { quote } from '../../base/quote.ts';
-import { Cause } from '../cause.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import { faultOf, nameInLine } from './certificate.ts';
 
 const KEYS = 'RSA keys of 2048 bits or more, or EC keys on P-256, P-384 or P-521';
 
 /** The member refused the client certificate, or wants one. Says what is wrong with it, when this side can see that. */
-function refusedOwn(alert: string, { certFile }: TlsConfig, ownChain: readonly X509Certificate[]): Cause {
+function refusedOwn(
+  alert: string,
+  { certFile }: TlsConfig,
+  ownChain: readonly X509Certificate[],
+): Diagnostic {
   if (certFile === undefined)
-    return new Cause('tls-wants-cert', 'the member wants a client certificate', 'set cert and key');
+    return {
+      id: 'tls-wants-cert',
+      message: 'the member wants a client certificate',
+      remedy: 'set cert and key',
+    };
   const refused = `the member refused the client certificate (${alert})`;
   for (const [index, certificate] of ownChain.entries()) {
-    const fault = faultOf(certificate, index === 0 ? 'client' : 'authority');
-    if (fault === undefined) continue;
     const called = index === 0 ? 'it' : `${quote(nameInLine(certificate.subject))}, which is sent with it,`;
-    return new Cause(
-      'tls-refused-cert',
-      `${refused}: ${called} ${fault[1]}`,
-      `cert "${certFile}": ${fault[2]}`,
-    );
+    const fault = faultOf(certificate, index === 0 ? 'client' : 'ca', called);
+    if (fault === undefined) continue;
+    return {
+      id: 'tls-refused-cert',
+      message: `${refused}: ${fault.message}`,
+      remedy: `cert "${certFile}": ${fault.remedy}`,
+    };
   }
-  return new Cause(
-    'tls-refused-cert',
-    `${refused}, signed by ${quote(nameInLine(ownChain[0]?.issuer))}`,
-    `replace cert "${certFile}" with one that an authority in the member's --trusted-ca-file has signed, followed by its intermediate certificates; etcd's log has the reason`,
-  );
+  return {
+    id: 'tls-refused-cert',
+    message: `${refused}, signed by ${quote(nameInLine(ownChain[0]?.issuer))}`,
+    remedy: `replace cert "${certFile}" with one that an authority in the member's --trusted-ca-file has signed, followed by its intermediate certificates; etcd's log has the reason`,
+  };
 }
 
 /** What the alert means that a member sent (RFC 8446, section 6), by OpenSSL's name of it. */
-export function explainAlert(alert: string, tls: TlsConfig, ownChain: readonly X509Certificate[]): Cause {
+export function explainAlert(
+  alert: string,
+  tls: TlsConfig,
+  ownChain: readonly X509Certificate[],
+): Diagnostic {
   if (/certificate|unknown ca|decrypt error|access denied/.test(alert))
     return refusedOwn(alert, tls, ownChain);
-  const refused = (remedy: string, id = 'tls-refused'): Cause =>
-    new Cause(id, `the member refused TLS (${alert})`, remedy);
+  const refused = (remedy: string, id = 'tls-refused'): Diagnostic => ({
+    id,
+    message: `the member refused TLS (${alert})`,
+    remedy,
+  });
   switch (alert) {
     case 'protocol version':
       return refused('enable TLS 1.2 or 1.3 on the member', 'tls-version');
     case 'unrecognized name':
       return refused('set server_name to a name that it serves');
     case 'no application protocol':
-      return new Cause('net-http1', 'not etcd: does not speak HTTP/2 over TLS', 'check hosts and port');
+      return {
+        id: 'net-http1',
+        message: 'not etcd: does not speak HTTP/2 over TLS',
+        remedy: 'check hosts and port',
+      };
     case 'internal error':
-      return new Cause('tls-closed', 'the member failed during the TLS handshake', "see etcd's log");
+      return {
+        id: 'tls-closed',
+        message: 'the member failed during the TLS handshake',
+        remedy: "see etcd's log",
+      };
     default:
       // A member whose own key cannot be used sends this alert, too. So do some that want a client certificate.
       return refused(
@@ -53,9 +76,12 @@ export function explainAlert(alert: string, tls: TlsConfig, ownChain: readonly X
 }
 
 /** The certificate is for other names. */
-export function wrongName(name: string, { subject, subjectAltName }: X509Certificate): Cause {
-  const wrong = (found: string, remedy: string): Cause =>
-    new Cause('tls-name', `the member's certificate is not for "${name}"${found}`, remedy);
+export function wrongName(name: string, { subject, subjectAltName }: X509Certificate): Diagnostic {
+  const wrong = (found: string, remedy: string): Diagnostic => ({
+    id: 'tls-name',
+    message: `the member's certificate is not for "${name}"${found}`,
+    remedy,
+  });
   const kind = isIP(name) === 0 ? 'DNS' : 'IP';
   const names = subjectAltName?.split(', ').filter((one) => /^(DNS|IP Address):/.test(one)) ?? [];
   if (names.length === 0)

@@ -1,7 +1,8 @@
-import { errorText } from '../../base/errors.ts';
-import type { TlsConfig } from '../../config/config.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
+import { asDiagnostic, DiagnosticError, errorText } from '../../base/errors.ts';
+import type { Config, TlsConfig } from '../../config/config.ts';
 import { readPassword } from '../../config/text-file.ts';
-import { Cause } from '../cause.ts';
+import { readContext } from '../../etcd/tls.ts';
 import { nameInLine, STRONG_KEY, weakKeyOf } from './certificate.ts';
 import { type FiledCertificate, type PemFile, readPemFile } from './pem-file.ts';
 import type { NamedFile } from './pem.ts';
@@ -19,7 +20,7 @@ async function readCertificates(file: NamedFile): Promise<PemFile> {
   const content = await readPemFile(file);
   if (content.certificates.length > 0) return content;
   const remedy = `set ${file.key} to a PEM file with certificates`;
-  throw new Cause('tls-no-pem', `${file.key} "${file.path}" has no certificate in it`, remedy);
+  throw new DiagnosticError('tls-no-pem', `${file.key} "${file.path}" has no certificate in it`, remedy);
 }
 
 /**
@@ -33,7 +34,7 @@ async function readPair(tls: TlsConfig, certFile: string): Promise<readonly File
   const { privateKeys } = tls.keyFile === undefined ? cert : await readPemFile(source);
   const where = `${source.key} "${source.path}"`;
   if (privateKeys.length === 0)
-    throw new Cause(
+    throw new DiagnosticError(
       'tls-no-key',
       `${where} has no private key in it`,
       'set key to the PEM file with the private key of cert',
@@ -50,7 +51,7 @@ async function readPair(tls: TlsConfig, certFile: string): Promise<readonly File
     }
   }
   if (unusable !== undefined) throw unusable as Error;
-  throw new Cause(
+  throw new DiagnosticError(
     'tls-pair',
     `the private key in ${where} does not belong to the certificate in cert "${certFile}"`,
     'set cert and key to a matching pair',
@@ -60,13 +61,13 @@ async function readPair(tls: TlsConfig, certFile: string): Promise<readonly File
 function passwordIn(path: string): Promise<Buffer> {
   return readPassword(path, 'bytes').catch((error: unknown) => {
     const found = `cannot read key_password_file "${path}": ${errorText(error)}`;
-    throw new Cause('tls-file', found, 'write the password into its first line');
+    throw new DiagnosticError('tls-file', found, 'write the password into its first line');
   });
 }
 
 /**
  * Reads the certificates, keys and authorities of the configuration.
- * @throws {Cause} for the first file that cannot be used
+ * @throws {DiagnosticError} for the first file that cannot be used
  */
 export async function loadTls(tls: TlsConfig): Promise<LoadedTls> {
   const { caFile, certFile } = tls;
@@ -78,7 +79,26 @@ export async function loadTls(tls: TlsConfig): Promise<LoadedTls> {
     const weak = weakKeyOf(certificate);
     if (weak === undefined) continue;
     const what = `cert "${certFile}" line ${line}: ${nameInLine(certificate.subject)}`;
-    throw new Cause('tls-weak', `${what} has ${weak}, which TLS refuses`, STRONG_KEY);
+    throw new DiagnosticError('tls-weak', `${what} has ${weak}, which TLS refuses`, STRONG_KEY);
   }
   return { authorities, ownChain };
+}
+
+/** The helper skips a part that it cannot read. Without that part the files may still be usable. */
+export type TlsFileFacts = LoadedTls | { readonly failure: Diagnostic; readonly isUsable: boolean };
+
+/** Undefined when no endpoint can use TLS. */
+export async function inspectTlsFiles({
+  tls,
+  endpoints,
+  srvDomain,
+}: Config): Promise<TlsFileFacts | undefined> {
+  if (srvDomain === undefined && !endpoints.some(({ secure }) => secure)) return undefined;
+  return loadTls(tls).catch(async (error: unknown) => ({
+    failure: asDiagnostic(error),
+    isUsable: await readContext(tls).then(
+      () => true,
+      () => false,
+    ),
+  }));
 }

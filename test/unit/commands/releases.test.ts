@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bugsOf, isAtLeast, isKnownLine, lastOfEndedLine } from '../../../src/commands/check/releases.ts';
+import { bugsOf, isAtLeast, isKnownLine, lastOfEndedLine } from '../../../src/commands/check/etcd-bugs.ts';
 
 test('a bug is known from its first release to its fix, in each line by itself', () => {
   for (const [version, bug, isThere] of [

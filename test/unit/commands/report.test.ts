@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { CheckReport } from '../../../src/commands/check/report.ts';
+import { problem } from '../../../src/commands/check/finding.ts';
+import { findingLines } from '../../../src/commands/check/report.ts';
 import { fillLines } from '../../../src/cli/output.ts';
 
 const REMEDY = 'check that etcd runs there';
 
 /** What `check` writes about one problem to a terminal of this width, or to a pipe. */
 function written(columns, hasColor = false, { remedy = REMEDY } = {}) {
-  let text = '';
-  const out = { write: (part) => (text += part), isTerminal: columns !== undefined, hasColor, columns };
-  const report = new CheckReport(out, { ...out, isTerminal: false }, false);
-  report.expect(['etcd1:2379']);
-  report.problem('net-refused', 'connection refused by the host', remedy, 'etcd1:2379');
-  return text;
+  return findingLines([problem('net-refused', 'connection refused by the host', remedy, 'etcd1:2379')], {
+    hasColor,
+    columns,
+  });
 }
 
 const ONE_LINE =

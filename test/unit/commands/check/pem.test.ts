@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { pemBlocks } from '../../../../src/inspect/tls/pem.ts';
+import { intactBlocks } from '../../../../src/inspect/tls/pem.ts';
 
 const block = (label, body = 'AAAA') => `-----BEGIN ${label}-----\n${body}\n-----END ${label}-----`;
 const CERTIFICATE = block('CERTIFICATE');
@@ -8,7 +8,7 @@ const CERTIFICATE = block('CERTIFICATE');
 /** `LABEL@LINE` of each block, or `LINE PROBLEM`. */
 function read(text) {
   try {
-    return pemBlocks(text, { key: 'cert', path: 'x' }).map(({ label, line }) => `${label}@${line}`);
+    return intactBlocks(text, { key: 'cert', path: 'x' }).map(({ label, line }) => `${label}@${line}`);
   } catch (error) {
     assert.equal(error.id, 'tls-pem-line');
     return error.message.replace('cert "x" line ', '');

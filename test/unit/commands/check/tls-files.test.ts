@@ -28,7 +28,7 @@ async function refused(config) {
     () => new Error('The files were taken'),
     (failure) => failure,
   );
-  assert.equal(error.name, 'Cause', error.stack);
+  assert.ok(error.remedy, error.stack);
   return error;
 }
 

@@ -1,0 +1,51 @@
+import type { Facts } from '../../inspect/facts.ts';
+import * as certificates from './checks/certificates.ts';
+import * as cluster from './checks/cluster.ts';
+import * as config from './checks/config.ts';
+import * as ctdb from './checks/ctdb.ts';
+import * as database from './checks/database.ts';
+import * as endpoints from './checks/endpoints.ts';
+import * as holder from './checks/holder.ts';
+import * as lease from './checks/lease.ts';
+import * as lockString from './checks/lock-string.ts';
+import * as selinux from './checks/selinux.ts';
+import * as store from './checks/store.ts';
+import * as versions from './checks/versions.ts';
+import type { Check, Finding } from './finding.ts';
+
+/** All checks, in the order of the report. */
+const CHECKS: readonly Check[] = [
+  config.checkFile,
+  config.checkTiming,
+  config.checkName,
+  certificates.checkTlsFiles,
+  endpoints.checkDiscovery,
+  endpoints.checkEndpoints,
+  cluster.checkClusterId,
+  cluster.checkRaftLeader,
+  cluster.checkMembers,
+  database.checkAlarms,
+  database.checkSize,
+  versions.checkVersions,
+  store.checkSameCluster,
+  holder.checkHolder,
+  endpoints.checkAnonymousAccess,
+  endpoints.checkProxies,
+  lease.checkPermission,
+  store.checkSameStore,
+  lease.checkShortestLease,
+  lease.checkRenewals,
+  lease.checkFailure,
+  holder.checkPythonLock,
+  store.checkSharing,
+  config.checkRegistry,
+  lockString.checkLockString,
+  ctdb.checkLeaderTimeout,
+  ctdb.checkDaemon,
+  ctdb.checkLeader,
+  selinux.checkSelinux,
+];
+
+export function runChecks(facts: Facts): Finding[] {
+  return CHECKS.flatMap((check) => [...check(facts)]);
+}

@@ -1,0 +1,74 @@
+import type { X509Certificate } from 'node:crypto';
+import type { Probe } from '../../../inspect/endpoint.ts';
+import { faultOf, nameInLine, shortName } from '../../../inspect/tls/certificate.ts';
+import type { Facts } from '../../../inspect/facts.ts';
+import { type Finding, type Findings, finding, note, ok, warning } from '../finding.ts';
+
+// Two weeks are enough for a renewal by hand. Automatic renewals come earlier.
+export const EXPIRY_WARNING_DAYS = 14;
+
+/** Whole days; negative after the expiry. */
+export function daysLeft(expiresAtMs: number, wallNowMs: number): number {
+  return Math.floor((expiresAtMs - wallNowMs) / 86_400_000);
+}
+
+/** An expired certificate is only a warning, because another one in its file may be valid. The connections show that. */
+function expiry(
+  what: string,
+  { validToDate }: X509Certificate,
+  wallNowMs: number,
+  remedy: string,
+  endpoint = '',
+): Finding {
+  const days = daysLeft(validToDate.getTime(), wallNowMs);
+  if (days < 0) return warning('tls-ended', `${what}, expired ${-days} days ago`, remedy, endpoint);
+  const message = `${what}, ${days} days left`;
+  return days < EXPIRY_WARNING_DAYS
+    ? warning('tls-ends', message, remedy, endpoint)
+    : ok('tls-days', message, endpoint);
+}
+
+export function* checkTlsFiles({ config, tlsFiles, wallNowMs }: Facts): Findings {
+  if (config === undefined || tlsFiles === undefined) return;
+  if ('failure' in tlsFiles) {
+    yield finding(tlsFiles.isUsable ? 'warning' : 'problem', tlsFiles.failure);
+    return;
+  }
+  const { caFile = '', certFile = '' } = config.tls;
+  const { authorities, ownChain } = tlsFiles;
+  if (authorities === undefined)
+    yield note('tls-system', "members are verified by the system's own authorities");
+  for (const { certificate, line } of authorities?.certificates ?? []) {
+    const what = `ca_cert ${nameInLine(certificate.subject)}`;
+    const remedy = `put its replacement into "${caFile}", and remove it from line ${line} when no member needs it`;
+    yield expiry(what, certificate, wallNowMs, remedy);
+    // Its usage does not matter: a member's own certificate may be in ca_cert, too.
+    const fault = faultOf(certificate, 'ca', what, wallNowMs);
+    if (fault?.id === 'tls-weak') yield finding('warning', fault);
+  }
+  for (const line of authorities?.revocationLines ?? [])
+    yield warning(
+      'tls-crl',
+      `ca_cert "${caFile}" line ${line} begins a list of revoked certificates, which the helper ignores`,
+      'remove it from that file',
+    );
+  const own = ownChain[0]?.certificate;
+  if (own === undefined) return;
+  const what = `cert ${nameInLine(own.subject)}`;
+  yield expiry(what, own, wallNowMs, `renew "${certFile}"`);
+  const fault = faultOf(own, 'client', what, wallNowMs);
+  if (fault?.id === 'tls-usage') yield finding('warning', fault);
+}
+
+/** The certificates that one member sent. */
+export function* memberCertificates({ endpoint, tls }: Probe, wallNowMs: number): Findings {
+  if (tls === undefined) return;
+  for (const [index, certificate] of tls.chain.entries()) {
+    const names = `"${shortName(certificate.subject)}" by "${shortName(certificate.issuer)}"`;
+    const [what, remedy] =
+      index === 0
+        ? [`${tls.protocol}, certificate of ${names}`, "renew the member's certificate"]
+        : [`intermediate certificate: ${names}`, "renew it, and put it into the member's certificate file"];
+    yield expiry(what, certificate, wallNowMs, remedy, endpoint);
+  }
+}

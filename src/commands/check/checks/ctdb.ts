@@ -1,0 +1,74 @@
+import { describeContender } from '../../contender.ts';
+import type { Facts } from '../../../inspect/facts.ts';
+import { type Findings, note, ok, problem, warning } from '../finding.ts';
+
+// CTDB's wait for its own check of the lock (samba, ctdb/server/ctdb_recover.c). The helper answers within 4 s.
+const LEAST_LEADER_TIMEOUT_S = 5;
+// An election takes some seconds, in which the new holder is known to etcd before it is known to CTDB.
+const ELECTION_MS = 30_000;
+
+export function* checkLeaderTimeout({ ctdb }: Facts): Findings {
+  if (ctdb?.lockString.kind !== 'helper') return;
+  const { path, leaderTimeoutS = Infinity } = ctdb.conf;
+  if (leaderTimeoutS < LEAST_LEADER_TIMEOUT_S)
+    yield warning(
+      'ctdb-timeout',
+      `"${path}": leader timeout is ${leaderTimeoutS} s, and an answer may take 4 s`,
+      `set leader timeout = ${LEAST_LEADER_TIMEOUT_S} or remove it`,
+    );
+}
+
+/** ctdbd reads the lock string only when it starts. */
+export function* checkDaemon({ ctdb }: Facts): Findings {
+  if (ctdb?.daemon === undefined) return;
+  const { conf, daemon } = ctdb;
+  if (daemon.state === 'hung')
+    yield warning('ctdb-hung', 'ctdbd on this node does not answer within 3 s', "see CTDB's log");
+  else if (daemon.state !== 'running') yield note('ctdb-stopped', 'CTDB is not running on this node');
+  else if (daemon.lock === conf.lock) yield ok('ctdb-running', 'CTDB is running with this cluster lock');
+  else
+    yield warning(
+      'ctdb-restart',
+      `CTDB is running with ${daemon.lock || 'no cluster lock'}, which is not the ${conf.option} in "${conf.path}"`,
+      'set the same cluster lock on all nodes, and restart CTDB on all of them',
+    );
+}
+
+/** True when the running ctdbd takes the inspected lock. */
+function takesThisLock({ ctdb, name, directory }: Facts): boolean {
+  if (ctdb?.daemon?.state !== 'running' || ctdb.lockString.kind !== 'helper') return false;
+  const { given } = ctdb.lockString.choice;
+  if (given.directory !== undefined && `${given.directory}/` !== directory) return false;
+  return (
+    ctdb.daemon.lock === ctdb.conf.lock && ctdb.otherConfig === undefined && (given.name ?? name) === name
+  );
+}
+
+/** CTDB should have a leader exactly while the lock is held. */
+export function* checkLeader(facts: Facts): Findings {
+  const { ctdb, view, leaderWhileFree, wallNowMs } = facts;
+  if (!takesThisLock(facts)) return;
+  if (leaderWhileFree?.kind === 'leader')
+    yield problem(
+      'ctdb-rival',
+      `CTDB's leader is node ${leaderWhileFree.pnn}, and nobody holds the lock of this node: that one uses another lock`,
+      'set hosts, lock_prefix and locks_dir to the same on all nodes',
+    );
+  if (leaderWhileFree?.kind === 'none')
+    yield warning(
+      'ctdb-leaderless',
+      'CTDB has no leader, and nobody holds the lock',
+      'run ctdb nodestatus all',
+    );
+  const holder = view?.contenders[0];
+  if (
+    holder?.record &&
+    ctdb?.leader?.kind === 'none' &&
+    wallNowMs - Date.parse(holder.record.since) >= ELECTION_MS
+  )
+    yield problem(
+      'ctdb-rival',
+      `CTDB here has no leader, and the lock is held by ${describeContender(holder)}: ctdbd hangs there, the nodes do not reach each other, or another cluster uses the same name`,
+      'check CTDB there and the network between the nodes; give only another cluster a lock of its own with --name',
+    );
+}

@@ -1,0 +1,43 @@
+import { shellWord } from '../../../base/shell-word.ts';
+import { describeContender } from '../../contender.ts';
+import type { Facts } from '../../../inspect/facts.ts';
+import { type Findings, ok, problem, warning } from '../finding.ts';
+
+export function* checkHolder({ config, view }: Facts): Findings {
+  if (config === undefined || view === undefined) return;
+  const [holder] = view.contenders;
+  if (holder === undefined) yield ok('holder-none', 'nobody holds the lock');
+  else if (holder.leaseId !== '0' && holder.record !== null)
+    yield ok('holder-ok', `held by ${describeContender(holder)}`);
+  if (holder?.record && holder.record.ttlMs !== config.ttlMs)
+    yield warning(
+      'holder-ttl',
+      `the holder has lock_ttl ${holder.record.ttlMs / 1_000}, and this node ${config.ttlMs / 1_000}: after its death, the lock is blocked for the time of the holder`,
+      'set the same lock_ttl on all nodes',
+    );
+  for (const contender of view.contenders) {
+    const { key, leaseId, record } = contender;
+    const holds = contender === holder;
+    if (leaseId === '0')
+      yield problem(
+        'holder-forever',
+        `${key} has no lease, so ${holds ? 'the lock is never released' : 'no node gets the lock after this holder'}`,
+        `run etcdctl del ${shellWord(key)}`,
+      );
+    else if (record === null)
+      yield problem(
+        'holder-foreign',
+        `the lock is ${holds ? 'held' : 'wanted'} by ${describeContender(contender)}: while that has it, no node can lead`,
+        `end that program${holds ? ', or run ctdb_etcd_lock release' : ''}`,
+      );
+  }
+}
+
+export function* checkPythonLock({ pythonLock }: Facts): Findings {
+  if (pythonLock)
+    yield warning(
+      'python-lock',
+      pythonLock.message,
+      'run the same helper on all nodes, and stop CTDB where the Python helper runs',
+    );
+}

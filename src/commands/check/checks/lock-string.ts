@@ -1,0 +1,176 @@
+/** Whether ctdb.conf makes CTDB run this helper, on the inspected lock. */
+import { type Diagnostic, diagnosticText } from '../../../base/diagnostic.ts';
+import { nearest } from '../../../base/nearest.ts';
+import { PROGRAM } from '../../../cli/table.ts';
+import type { Identity } from '../../../config/config.ts';
+import { formatLockString } from '../../../ctdb/lock-string.ts';
+import type { CtdbFacts } from '../../../inspect/ctdb.ts';
+import type { Facts } from '../../../inspect/facts.ts';
+import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
+import { clusterIdsOf } from './cluster.ts';
+import { isNodeLocal } from './store.ts';
+
+export function* checkLockString(facts: Facts): Findings {
+  const { ctdb } = facts;
+  if (ctdb === undefined) return;
+  const { conf, lockString } = ctdb;
+  const { path, unread, refused, option, lock } = conf;
+  const wanted = wantedLockString(facts, ctdb);
+  const remedy = howToSet(wanted, ctdb);
+  const mistake = mistakeIn(ctdb);
+  if (unread?.why === 'absent') {
+    const line = wanted === undefined ? '' : `; the line for it is cluster lock = ${wanted}`;
+    yield note('ctdb-none', `there is no "${path}": CTDB is not set up on this node${line}`);
+  } else if (unread) yield note('ctdb-unseen', `cannot read "${path}": ${unread.message}; run check as root`);
+  else if (refused)
+    yield problem('ctdb-refused', `"${path}": ${refused}, and CTDB does not start`, 'correct that option');
+  else if (lock === '') yield noLock(ctdb, remedy);
+  else if (mistake) yield problem(mistake.id, `"${path}": ${option}: ${mistake.message}`, remedy);
+  else if (lockString.kind !== 'helper')
+    yield warning(
+      'ctdb-other',
+      `"${path}" is not migrated yet: CTDB keeps its lock ${lockString.kind === 'file' ? 'in the file' : 'with'} ${lock}`,
+      `with CTDB stopped on all nodes, ${remedy}`,
+    );
+  else {
+    const found = [...program(lockString.program, ctdb), ...otherConfig(facts, ctdb)];
+    yield* found;
+    if (found.every(({ verdict }) => verdict === 'note'))
+      yield identity(lockString.choice.given, ctdb, remedy);
+  }
+}
+
+/**
+ * The present lock string with the options that say which lock it is. Undefined while the lock or the cluster is unknown: a
+ * line without them would not protect the lock.
+ */
+function wantedLockString(facts: Facts, { lockString }: CtdbFacts): string | undefined {
+  const kept = lockString.kind === 'helper' ? lockString.choice : undefined;
+  const ids = clusterIdsOf(facts);
+  const clusterId = ids.length === 1 && !isNodeLocal(facts) ? ids[0] : kept?.given.clusterId;
+  if (facts.name === undefined || clusterId === undefined) return undefined;
+  return formatLockString(
+    { configFile: undefined, verbosity: 0, ...kept, given: { name: facts.name, clusterId } },
+    lockString.kind === 'helper' || lockString.kind === 'invalid' ? lockString.program : undefined,
+  );
+}
+
+function howToSet(wanted: string | undefined, { conf: { text, option, lock } }: CtdbFacts): string {
+  if (wanted === undefined) return `mend the problems above, and check prints the line for ${option}`;
+  // Pacemaker's resource agent writes the file anew at each start.
+  if (/^# CTDB-RA:/m.test(text))
+    return `set the parameter ctdb_recovery_lock of Pacemaker's CTDB resource to ${wanted}`;
+  return lock === ''
+    ? `add to section [cluster], on every node: ${option} = ${wanted}`
+    : `set ${option} = ${wanted} on every node`;
+}
+
+/** CTDB reads no lock from ctdb.conf. This is a warning, unless the file seems to set one. */
+function noLock({ conf: { path, text, option }, complaints = [] }: CtdbFacts, remedy: string): Finding {
+  const without = 'and runs without a cluster lock';
+  if (!/^[^#;\n]*(?:(?:cluster|recovery)[\s_]*lock|ctdb_etcd_lock)/im.test(text))
+    return warning(
+      'ctdb-unset',
+      `"${path}" is not migrated yet: it sets no ${option}, and CTDB would run without one`,
+      remedy,
+    );
+  if (text.startsWith('\ufeff'))
+    return problem(
+      'ctdb-mark',
+      `"${path}" begins with a byte order mark (U+FEFF): CTDB ignores its first section, ${without}`,
+      `run sed -i '1s/^\\xef\\xbb\\xbf//' ${path}`,
+    );
+  if (/^\s*(?:\[[^\]\n]*|=.*)$/m.test(text))
+    return problem(
+      'ctdb-dropped',
+      `"${path}" has a section without its "]", or a line that begins with "=": CTDB stops reading there, ${without}`,
+      'correct that line',
+    );
+  const release = option === 'recovery lock' ? '; up to CTDB 4.15 its name is recovery lock' : '';
+  const why = complaints.find((one) => /lock/i.test(one)) ?? 'no option of that name';
+  return problem(
+    'ctdb-ignored',
+    `"${path}": CTDB ignores the line for the lock, ${without}: ${why}${release}`,
+    remedy,
+  );
+}
+
+/** What is wrong with the lock string as it is written. */
+function mistakeIn({ conf: { lock }, lockString, program }: CtdbFacts): Diagnostic | undefined {
+  const quoteAt = lock.search(/["'\u2018-\u201f]/);
+  if (lockString.kind === 'file') {
+    const locks = (file: string): string => `CTDB would lock the file ${file} on each node separately`;
+    if (quoteAt === 0)
+      return { id: 'ctdb-quotes', message: `the quotes are part of the value, so ${locks(lock)}` };
+    if (!lock.includes(PROGRAM)) return undefined;
+    return { id: 'ctdb-bang', message: `the "!" is missing: ${locks(`"${lock.replace(/[ \t].*/, '')}"`)}` };
+  }
+  if (lockString.kind === 'otherHelper') {
+    const path = lockString.program;
+    const wrong = (clause: string): Diagnostic => ({ id: 'ctdb-path', message: `"${path}" ${clause}` });
+    if (!path.startsWith('/')) return wrong('is not an absolute path, and CTDB does not search for programs');
+    if (nearest(path.replace(/.*\//, ''), [PROGRAM]) || /etcd[-_]?lock/i.test(lock))
+      return wrong(`is not this helper, ${PROGRAM}`);
+    return program === 'missing' ? wrong('is not there') : undefined;
+  }
+  if (/^![ \t]/.test(lock))
+    return {
+      id: 'ctdb-space',
+      message:
+        'there is a space after the "!": CTDB compares this line exactly between the nodes, and shuts down a node that has it without the space',
+    };
+  if (quoteAt >= 0)
+    return {
+      id: 'ctdb-quotes',
+      message: 'it has quotes, which CTDB passes on unchanged: it splits arguments at spaces only',
+    };
+  return lockString.kind === 'invalid' ? { id: 'ctdb-arguments', message: lockString.mistake } : undefined;
+}
+
+function* program(path: string, { program: kind }: CtdbFacts): Findings {
+  if (kind === 'missing')
+    yield problem(
+      'ctdb-program',
+      `"${path}" is not there`,
+      'install the package ctdb-etcd-lock, or correct the path of the cluster lock',
+    );
+  if (kind === 'notExecutable')
+    yield problem('ctdb-program', `"${path}" cannot be executed`, `run chmod 755 ${path}`);
+  if (kind === 'script')
+    yield warning(
+      'ctdb-script',
+      `not migrated yet: "${path}" is a script, such as Samba's own helper, and not this program`,
+      'with CTDB stopped on all nodes, install the package ctdb-etcd-lock, and name /usr/libexec/ctdb/ctdb_etcd_lock in the line',
+    );
+  if (kind === 'copy') yield note('ctdb-copy', `CTDB runs "${path}", and this check runs from another file`);
+}
+
+function* otherConfig(
+  { directory, configPath = '' }: Facts,
+  { conf, otherConfig: other, program }: CtdbFacts,
+): Findings {
+  if (other === undefined || program === 'script') return; // Samba's helper reads its file by its own rules
+  if (typeof other.directory === 'string') {
+    const selected = other.directory === directory ? 'the same lock' : other.directory.slice(0, -1);
+    yield note(
+      'ctdb-file',
+      `the helper that CTDB runs reads "${other.path}", which selects ${selected}, and this check reads "${configPath}"`,
+    );
+  } else
+    yield problem(
+      'ctdb-refused-file',
+      `the helper that CTDB runs would answer 3: ${diagnosticText(other.directory)}`,
+      `correct that, or the ${conf.option} in "${conf.path}"`,
+    );
+}
+
+function identity({ name, clusterId }: Identity, { conf }: CtdbFacts, remedy: string): Finding {
+  const helper = `"${conf.path}": ${conf.option} is this helper`;
+  const lacking = [...(name ? [] : ['--name']), ...(clusterId ? [] : ['--cluster-id'])];
+  if (lacking.length === 0) return ok('ctdb-ok', `${helper}, with --name and --cluster-id`);
+  return warning(
+    'ctdb-identity',
+    `${helper}, without ${lacking.join(' and ')}: CTDB cannot detect a node that takes another lock`,
+    remedy,
+  );
+}

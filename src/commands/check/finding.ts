@@ -1,0 +1,55 @@
+import type { Diagnostic } from '../../base/diagnostic.ts';
+import type { Facts } from '../../inspect/facts.ts';
+
+export type Verdict = 'ok' | 'note' | 'warning' | 'problem';
+
+/** A diagnostic with its verdict: one line of the report. */
+export interface Finding extends Diagnostic {
+  readonly verdict: Verdict;
+  /** What it is about, such as `tls` or `ctdb`. By default the first word of the identifier. */
+  readonly area: string;
+  /** Empty when it is not about one endpoint. */
+  readonly endpoint: string;
+}
+
+export type Findings = Iterable<Finding>;
+
+/** Judges facts. It reads no file, clock or network, and says nothing about a fact that is missing. */
+export type Check = (facts: Facts) => Findings;
+
+export function finding(
+  verdict: Verdict,
+  { id, message, remedy, endpoint = '' }: Diagnostic & { readonly endpoint?: string },
+  area = id.replace(/-.*/, ''),
+): Finding {
+  return { verdict, area, id, endpoint, message, remedy };
+}
+
+export const ok = (id: string, message: string, endpoint = ''): Finding =>
+  finding('ok', { id, message, endpoint });
+
+/** A fact that needs no action. */
+export const note = (id: string, message: string, endpoint = ''): Finding =>
+  finding('note', { id, message, endpoint });
+
+/** The lock works, but something needs attention. */
+export const warning = (id: string, message: string, remedy: string, endpoint = ''): Finding =>
+  finding('warning', { id, message, remedy, endpoint });
+
+/** The lock would not work, or not on every node. It must be fixed before CTDB starts. */
+export const problem = (id: string, message: string, remedy: string, endpoint = ''): Finding =>
+  finding('problem', { id, message, remedy, endpoint });
+
+/** Gives a remedy to a finding that has none of its own. */
+export const orRemedy = (found: Finding, remedy: string): Finding => ({
+  ...found,
+  remedy: found.remedy ?? remedy,
+});
+
+export const needsAction = ({ verdict }: Finding): boolean => verdict === 'warning' || verdict === 'problem';
+
+/** The exit status: 0 all is well, 1 warnings, 2 not ready. */
+export function statusOf(findings: readonly Finding[]): 0 | 1 | 2 {
+  if (findings.some(({ verdict }) => verdict === 'problem')) return 2;
+  return findings.some(needsAction) ? 1 : 0;
+}

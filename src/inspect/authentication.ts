@@ -1,0 +1,61 @@
+import type { EtcdError } from '../base/errors.ts';
+import type { Config } from '../config/config.ts';
+import { shellWord } from '../base/shell-word.ts';
+import type { Diagnostic } from '../base/diagnostic.ts';
+import { commonNameIn } from './tls/certificate.ts';
+import { loadTls } from './tls/tls-files.ts';
+
+/**
+ * Why the member refuses the user of the configuration: that of the login or of the client certificate.
+ * @param directory that the user must be able to read and write
+ * @returns undefined when this has nothing to add to what the helper says
+ */
+export async function explainAuthentication(
+  { kind, id }: EtcdError,
+  { login, tls }: Config,
+  directory: string,
+): Promise<Diagnostic | undefined> {
+  const grant = `grant read and write: etcdctl role grant-permission --prefix=true ROLE readwrite ${directory}`;
+  const isDenied = kind === 'permission';
+  if (login !== undefined) {
+    const { username } = login;
+    if (isDenied)
+      return {
+        id: 'auth-permission',
+        message: `permission denied to user "${username}" on ${directory}`,
+        remedy: `${grant}, and give the user that role: etcdctl user grant-role ${username} ROLE`,
+      };
+    return id === 'auth-wrong'
+      ? {
+          id,
+          message: `wrong user name or password for user "${username}"`,
+          remedy: 'correct username and password_file or password',
+        }
+      : undefined;
+  }
+  const { certFile } = tls;
+  const [own] = certFile === undefined ? [] : (await loadTls(tls)).ownChain;
+  if (certFile === undefined || own === undefined)
+    return isDenied
+      ? { id: 'auth-permission', message: `permission denied on ${directory}`, remedy: grant }
+      : undefined;
+  const name = commonNameIn(own.certificate.subject);
+  if (name === undefined)
+    return {
+      id: 'auth-no-cn',
+      message: `the member wants a login, and cert "${certFile}" names no user: it has no CN`,
+      remedy: 'reissue it with an etcd user as CN, or set username and password_file',
+    };
+  if (!isDenied)
+    return {
+      id: 'auth-no-cn',
+      message: `the member wants a login, and does not accept the CN of cert "${certFile}" ("${name}") as one`,
+      remedy: 'start etcd with --client-cert-auth and --trusted-ca-file, or set username and password_file',
+    };
+  const user = shellWord(name);
+  return {
+    id: 'auth-cn',
+    message: `permission denied to "${name}", the CN of cert "${certFile}", on ${directory}`,
+    remedy: `if etcd has no such user, create it (etcdctl user add ${user} --no-password); give it a role (etcdctl user grant-role ${user} ROLE), and ${grant}`,
+  };
+}

@@ -1,0 +1,87 @@
+import { open, stat } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import type { Diagnostic } from '../base/diagnostic.ts';
+import { asDiagnostic } from '../base/errors.ts';
+import { askCtdbConfig, type CtdbConf } from '../ctdb/conf.ts';
+import { type CtdbLeader, ctdbLeader } from '../ctdb/leader.ts';
+import { helperConfigPath, type LockString, parseLockString } from '../ctdb/lock-string.ts';
+import { outputOf, runCtdb } from '../ctdb/tool.ts';
+import type { ConfigFacts } from './config.ts';
+import type { HolderFacts } from './holder.ts';
+import { nameLock } from './lock.ts';
+import type { System } from './system.ts';
+
+/** `self` is the file that runs now, and `copy` any other binary. */
+export type ProgramKind = 'missing' | 'notExecutable' | 'self' | 'script' | 'copy';
+
+/** CTDB on this node: how it is configured, and what it does now. */
+export interface CtdbFacts {
+  readonly conf: CtdbConf;
+  readonly lockString: LockString;
+  /** What `ctdb-config validate` says about a ctdb.conf from which CTDB reads no lock. */
+  readonly complaints?: readonly string[] | undefined;
+  /** The program that the lock string names. */
+  readonly program?: ProgramKind | undefined;
+  /** The file that CTDB's helper reads, when it is not the inspected one, and the lock that it names. */
+  readonly otherConfig?: { readonly path: string; readonly directory: string | Diagnostic } | undefined;
+  /** Undefined when ctdb.conf sets no lock. */
+  readonly daemon?:
+    { readonly state: 'stopped' | 'hung' } | { readonly state: 'running'; readonly lock: string };
+  /** Read only while another host holds the lock. */
+  readonly leader?: CtdbLeader | undefined;
+}
+
+export async function inspectCtdb(
+  conf: CtdbConf,
+  { config, view }: ConfigFacts & HolderFacts,
+  system: System,
+): Promise<CtdbFacts> {
+  const { run, host } = system;
+  const lockString = parseLockString(conf.lock);
+  if (conf.unread !== undefined || conf.refused !== undefined) return { conf, lockString };
+  if (conf.lock === '')
+    return { conf, lockString, complaints: (await askCtdbConfig(run, 'validate'))?.complaints };
+  const outcome = await runCtdb(run, ['getreclock']);
+  const lock = outputOf(outcome);
+  const isHeldElsewhere = (view?.contenders[0]?.record?.host ?? host.hostName) !== host.hostName;
+  return {
+    conf,
+    lockString,
+    program: lockString.kind === 'file' ? undefined : await inspectProgram(lockString.program),
+    otherConfig: await inspectOtherConfig(lockString, config?.file, system),
+    daemon:
+      lock === undefined
+        ? { state: outcome.kind === 'timeout' ? 'hung' : 'stopped' }
+        : { state: 'running', lock },
+    leader: lock !== undefined && isHeldElsewhere ? await ctdbLeader(run) : undefined,
+  };
+}
+
+async function inspectOtherConfig(
+  lockString: LockString,
+  inspected: string | undefined,
+  system: System,
+): Promise<CtdbFacts['otherConfig']> {
+  if (lockString.kind !== 'helper' || inspected === undefined) return undefined;
+  const path = helperConfigPath(lockString.choice, system.env);
+  if (path === resolve(inspected)) return undefined;
+  const named = nameLock({ ...lockString.choice, configFile: path }, system);
+  return { path, directory: await named.then(({ directory }) => directory, asDiagnostic) };
+}
+
+async function inspectProgram(path: string): Promise<ProgramKind> {
+  const [theirs, ours] = await Promise.all(
+    [path, '/proc/self/exe'].map((one) => stat(one).catch(() => undefined)),
+  );
+  if (theirs === undefined) return 'missing';
+  if ((theirs.mode & 0o111) === 0 || !theirs.isFile()) return 'notExecutable';
+  if (theirs.dev === ours?.dev && theirs.ino === ours.ino) return 'self';
+  return (await headOf(path).catch(() => '')).startsWith('#!') ? 'script' : 'copy';
+}
+
+/** The first kilobytes of a file. */
+async function headOf(path: string): Promise<string> {
+  const file = await open(path);
+  const { buffer, bytesRead } = await file.read().finally(() => file.close());
+  return buffer.toString('latin1', 0, bytesRead);
+}
