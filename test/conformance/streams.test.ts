@@ -78,7 +78,10 @@ async function assertStreamsAreItsOwn(helper) {
     if (open.size > 0) looked += 1;
     for (const [fd, what] of open) {
       assert.notEqual(what, helper.answerPipe, `child ${child} has stdout as ${fd}`);
-      if (fd > 2) assert.ok(!helper.leaked.includes(what), `child ${child} inherited ${fd}, ${what}`);
+      // The watchdog logs a kill, so it may write to the helper's stderr.
+      const isLog = what === helper.leaked[0] && !isReadable(child, fd);
+      if (fd > 2 && !isLog)
+        assert.ok(!helper.leaked.includes(what), `child ${child} inherited ${fd}, ${what}`);
     }
   }
   // A command such as `ctdb pnn` can end before its descriptors are listed. The watchdog stays.
