@@ -1,25 +1,24 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { COMMAND_NAMES, optionsOf } from '../../src/cli/table.ts';
 import { GUIDE_IDS } from '../support/failure-guide.ts';
+import { codeOf, namedIn } from '../support/identifiers.ts';
 
-const SRC = new URL('../../src/', import.meta.url);
+const source = codeOf('src/**/*.ts');
 
 /** Where the source names the identifier of a message. */
 const NAMED = [
   /\b(?:ok|note|warning|problem)\(\s*'([^']+)'/g,
   /\bid: '([^']+)'/g,
-  /\b(?:new (?:TlsFile|Setup|Usage)Error|problem|configError|warnOnce|formatLine)\(\s*'([a-z0-9-]+)'/g,
+  /\b(?:new (?!Etcd|File)\w+Error|problem|configError|warnOnce|formatLine)\(\s*'([a-z0-9-]+)'/g,
   /\b(?:log|complain)\.\w+\(\s*'([^']+)'/g,
   /'((?:conf|name|warn|net|tls|auth|etcd)-[a-z0-9-]+)'/g,
 ];
 
 test('the failure guide explains every identifier that the source names, each once', () => {
-  const source = readdirSync(SRC, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
-    .map((name) => readFileSync(new URL(name, SRC), 'utf8'))
-    .join('\n');
   const named = new Set(NAMED.flatMap((pattern) => [...source.matchAll(pattern)].map(([, id]) => id)));
+  // An option such as --etcd-only looks like one.
+  for (const option of COMMAND_NAMES.flatMap((name) => Object.keys(optionsOf(name)))) named.delete(option);
   assert.ok(named.size > 80, `${named.size} identifiers were found`);
   assert.deepEqual(
     [...named].filter((id) => !GUIDE_IDS.includes(id)),
@@ -29,4 +28,15 @@ test('the failure guide explains every identifier that the source names, each on
     GUIDE_IDS.filter((id, index) => GUIDE_IDS.indexOf(id) !== index),
     [],
   );
+});
+
+const missingIn = (code) => [...new Set(GUIDE_IDS).difference(new Set(namedIn(code, GUIDE_IDS)))];
+
+test('the failure guide explains no identifier that the source lacks', () =>
+  assert.deepEqual(missingIn(source), []));
+
+test('every identifier is in a test', () => {
+  // Not in the helpers of tests, which list the identifiers that they ignore.
+  const tests = codeOf(['test/**/*.test.ts', 'test/**/*.jsonl', 'test/fault/scenarios-*.ts']);
+  assert.deepEqual(missingIn(tests), []);
 });
