@@ -127,22 +127,29 @@ void describe('no healthy node is fenced', () => {
 long(
   'a ctdbd that is PID 1, with its own CTDB_BASE and CTDB_SOCKET, is fenced, and no other on its host',
   async () => {
-    await using bed = await Bed.make({ nodes: 1 });
+    // As PID 1, CTDB 4.17 crashes when it freezes a database.
+    await using bed = await Bed.make({ nodes: 1, release: 'forky' });
     const node = bed.ctdb.node(0);
     const judge = new Judge(bed.ctdb);
     const base = join(bed.ctdb.shared, 'second');
-    for (const name of ['events/legacy', 'run', 'var']) await mkdir(join(base, name), { recursive: true });
+    for (const name of ['events/legacy', 'run', 'var', 'volatile', 'persistent', 'state'])
+      await mkdir(join(base, name), { recursive: true });
     await writeFile(join(base, 'nodes'), `127.0.0.2\n127.0.0.3\n`);
     await writeFile(join(base, 'etcd'), node.plan.etcdConfig);
     await writeFile(join(base, 'notify.sh'), '#!/bin/sh\n', { mode: 0o755 });
     const databases = ['volatile', 'persistent', 'state'].map(
-      (kind) => `  ${kind} database directory = /shared/second/var\n`,
+      (kind) => `  ${kind} database directory = /shared/second/${kind}\n`,
     );
     await writeFile(
       join(base, 'ctdb.conf'),
       `[cluster]\n  node address = 127.0.0.2\n  cluster lock = !${HELPER} --name SECOND\n[database]\n${databases.join('')}`,
     );
-    const env = ['CTDB_TEST_MODE=yes', 'CTDB_BASE=/shared/second', 'CTDB_SOCKET=/run/second.socket'];
+    const env = [
+      'CTDB_TEST_MODE=yes',
+      'CTDB_TEST_HELPER_BINDIR=/usr/libexec/ctdb',
+      'CTDB_BASE=/shared/second',
+      'CTDB_SOCKET=/run/second.socket',
+    ];
     const asInit = ['unshare', '--pid', '--fork', '--mount-proc', '--propagation', 'unchanged', 'setsid'];
     const second = spawnTied('nsenter', node.entry('env', [...env, ...asInit, 'ctdbd', '--interactive']), {
       stdio: ['ignore', 'ignore', 'pipe'],

@@ -59,7 +59,7 @@ class Partition {
   }
 
   /** Only the other side serves files, and `nodes` were banned at most `withinMs` after its recovery, with one line. */
-  async assertFenced(nodes, id, withinMs) {
+  async assertFenced(nodes, id, withinMs, counted = this.ctdb.nodes) {
     const { ctdb, judge } = this;
     const side = ctdb.others(...nodes);
     const recovery = await judge.awaitLine(RECOVERED, side, 120_000);
@@ -72,7 +72,7 @@ class Partition {
       assert.ok(afterMs < withinMs, text);
     }
     assert.deepEqual(
-      judge.lines(FENCED).map((line) => line.replace(/:.* \[/, ' [')),
+      judge.lines(FENCED, counted).map((line) => line.replace(/:.* \[/, ' [')),
       nodes.map(({ pnn }) => `node ${pnn} [${id}]`),
     );
   }
@@ -104,9 +104,9 @@ async function isolateLeader(partition, beforeEtcdMs = 0) {
   await delay(beforeEtcdMs);
   await leader.cut('etcd');
   // The others may stop first, while the leader still renews the lock.
-  if (beforeEtcdMs > 0) partition.judge = new Judge(ctdb);
+  const counted = beforeEtcdMs > 0 ? [leader] : ctdb.nodes;
   await judge.awaitLine(/^Took cluster lock|lock taken successfully/, others, 120_000);
-  await partition.assertFenced([leader], 'fence-no-etcd', 0);
+  await partition.assertFenced([leader], 'fence-no-etcd', 0, counted);
   // The ban expires, and the node stays stopped.
   await judge.awaitLine(/^Banning timed out$/, [leader]);
   assert.deepEqual([await fenceStateOf(leader), await fenceStateOf(others[0])], ['fenced', 'serving']);
@@ -167,7 +167,7 @@ void describe('with a short keepalive', () => {
       await judge.awaitLine(BANNED, [leader], 5_000);
       await assertOnlySideServes(ctdb, others);
       assert.equal(judge.lines(/\[lost-ctdbd\]$/).length, 1);
-      for (const node of others) assert.deepEqual(node.log.grep(FENCED, judge.since(node)), []);
+      assert.deepEqual(judge.lines(FENCED, others), []);
       await leader.reconnect('nodes');
       // CTDB can be quicker than the fence, with its own ban of 300 s.
       await ctdb.allOk(ctdb.nodes, { unban: true });

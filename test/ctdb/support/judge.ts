@@ -43,8 +43,8 @@ export class Judge {
   }
 
   /** Every line that matches, as `node N: text`. */
-  lines(pattern) {
-    return this.#cluster.nodes.flatMap((node) =>
+  lines(pattern, nodes = this.#cluster.nodes) {
+    return nodes.flatMap((node) =>
       node.log.grep(pattern, this.since(node)).map(({ text }) => `node ${node.pnn}: ${text}`),
     );
   }
