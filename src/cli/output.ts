@@ -1,4 +1,4 @@
-import { styleText } from 'node:util';
+import { stripVTControlCharacters, styleText } from 'node:util';
 import { quote } from '../base/quote.ts';
 import type { WriteFailure } from '../base/write-text.ts';
 
@@ -22,6 +22,8 @@ export function paint(output: Pick<Output, 'hasColor'>, style: Style, text: stri
   return output.hasColor ? styleText(style, text, { validateStream: false }) : text;
 }
 
+const widthOf = (painted: string): number => stripVTControlCharacters(painted).length;
+
 /**
  * Characters that a reader cannot see, or that move the cursor or change the direction of writing: control and format
  * characters, lone surrogates, spaces other than U+0020, and characters that fonts leave blank.
@@ -44,12 +46,12 @@ export function formatColumns(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = [];
   for (const row of rows) {
     row.forEach((cell, column) => {
-      widths[column] = Math.max(widths[column] ?? 0, cell.length);
+      widths[column] = Math.max(widths[column] ?? 0, widthOf(cell));
     });
   }
   return rows.map((row) =>
     row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .map((cell, column) => cell + ' '.repeat((widths[column] ?? 0) - widthOf(cell)))
       .join('  ')
       .trimEnd(),
   );
@@ -67,7 +69,7 @@ export function fillLines(words: readonly string[], width: number): string[] {
   const lines: string[] = [];
   for (const word of words) {
     const line = lines.at(-1);
-    if (line === undefined || line.length + 1 + word.length > width) lines.push(word);
+    if (line === undefined || widthOf(line) + 1 + widthOf(word) > width) lines.push(word);
     else lines[lines.length - 1] = `${line} ${word}`;
   }
   return lines;

@@ -19,7 +19,11 @@ export const LOCK_OPTIONS = {
     help: 'read FILE instead of $CTDB_BASE/etcd, which is /etc/ctdb/etcd by default',
   },
   directory: {
-    value: { name: 'PATH', want: 'a directory in etcd such as /_locks/_ctdb/FILES', read: readLockDirectory },
+    value: {
+      name: 'DIRECTORY',
+      want: 'a directory in etcd such as /_locks/_ctdb/FILES',
+      read: readLockDirectory,
+    },
     id: 'cli-identity',
     help: 'directory of the lock in etcd, such as /_locks/_ctdb/FILES; refuse a configuration with another lock_prefix, locks_dir or name',
   },
@@ -60,10 +64,17 @@ export const COMMANDS = {
     summary: 'test the configuration, etcd and CTDB, and say what to fix',
     description: `Reads the configuration as the helper does and tests everything that the lock needs: host names,
       connections, TLS, authentication, permissions, the etcd members with their versions and alarms, the timing, and
-      the setup of CTDB on this node. Each problem is printed with its remedy. A held lock is not disturbed.`,
+      the setup of CTDB on this node. Each problem is printed with its remedy. A held lock is not disturbed.
+      Warnings that accept_warnings in the configuration lists become notes.`,
     failure: 'Cannot check',
     options: {
       ...LOCK_OPTIONS,
+      brief: {
+        excludes: ['json', 'plugin', 'verbose'],
+        id: 'cli-watching',
+        help: 'print only what needs action, and one line with the verdict, the lock directory, the cluster ID and the version',
+      },
+      verbose: { short: 'v', help: 'also print details, such as each known bug of the etcd release' },
       json: { excludes: ['plugin'], id: 'cli-watching', help: 'print the results as JSON' },
       plugin: {
         help: 'print one line with performance data for Nagios or Icinga; only read, and exit with 3 when the state is unknown',
@@ -78,6 +89,7 @@ export const COMMANDS = {
     exitStatus: '0 all is well, 1 the lock works, with warnings, 2 not ready',
     examples: [
       'check',
+      'check --brief               # for all nodes: onnode all ...',
       'check -c /root/etcd.new     # before a change',
       `check --json | jq '.results[] | select(.verdict != "ok")'`,
       'check --plugin --timeout 20',

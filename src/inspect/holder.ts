@@ -3,12 +3,13 @@ import { EtcdError } from '../base/errors.ts';
 import { type CtdbLeader, ctdbLeader } from '../ctdb/leader.ts';
 import { asEtcdError } from './call.ts';
 import { type CallFailure, explain } from './explain.ts';
-import { type LockView, viewLock } from './lock-view.ts';
+import { isHolderDead, type LockView, viewLock } from './lock-view.ts';
 import { COMMAND_TIMEOUT_MS, type Lock } from './lock.ts';
 import type { System } from './system.ts';
 
 export interface HolderFacts {
   readonly view?: LockView;
+  readonly isHolderDead?: boolean;
   readonly viewFailure?: CallFailure;
   /** What CTDB said while the lock stayed free. */
   readonly leaderWhileFree?: CtdbLeader | undefined;
@@ -20,14 +21,14 @@ const ELECTION_S = 5;
  * Reads the lock. Where CTDB runs, its leader holds the lock, except for the seconds of an election. So a lock that is free
  * there is read again, once a second.
  */
-export async function inspectHolder(lock: Lock, { clock, run }: System): Promise<HolderFacts> {
+export async function inspectHolder(lock: Lock, { clock, host, run }: System): Promise<HolderFacts> {
   let leader: CtdbLeader | undefined;
   for (let reads = 1; ; reads += 1) {
     const view = await viewLock(lock.directory, lock.members, clock.now() + COMMAND_TIMEOUT_MS).catch(
       asEtcdError,
     );
     if (view instanceof EtcdError) return { viewFailure: await explain(view, lock) };
-    if (view.contenders.length > 0) return { view };
+    if (view.contenders.length > 0) return { view, isHolderDead: isHolderDead(view, host) };
     // CTDB has taken 3 s to say that it has none.
     if (reads > ELECTION_S || leader?.kind === 'none') return { view, leaderWhileFree: leader };
     leader = await ctdbLeader(run);

@@ -5,6 +5,7 @@ import { EtcdError } from '../base/errors.ts';
 import { parseHolder, type HolderRecord } from '../lock/holder-record.ts';
 import type { RunCommand } from '../base/command.ts';
 import { ownPnn, pnnOfHost } from '../ctdb/leader.ts';
+import type { LocalHost } from '../lock/local-host.ts';
 import type { Members } from '../cluster/members.ts';
 
 /** The time left of a lease, as the raft leader counts it. */
@@ -96,6 +97,21 @@ export async function withPnn(view: LockView, ownHost: string, run: RunCommand):
   const { host } = holder.record;
   const pnn = await (host === ownHost ? ownPnn(run) : pnnOfHost(host, run));
   return { ...view, contenders: [{ ...holder, record: { ...holder.record, pnn } }, ...others] };
+}
+
+/** The least time since the lease was renewed. It can be a second more, because etcd rounds down what remains. */
+export function renewalAgeMs({ grantedTtlMs, remainingMs }: LeaseTime): number {
+  return Math.max(0, grantedTtlMs - remainingMs - 1_000);
+}
+
+/** True when a helper's renewal is at least a second late. A healthy one takes milliseconds. */
+export function isRenewalOverdue({ lease, record }: Contender): boolean {
+  return lease !== null && record !== null && renewalAgeMs(lease) >= record.refreshMs + 1_000;
+}
+
+/** True when the holder is a helper on this host whose process has exited. */
+export function isHolderDead({ contenders: [holder] }: LockView, host: LocalHost): boolean {
+  return holder?.record != null && host.isDead(holder.record.process);
 }
 
 /** The lease ID in lower-case hex, as `etcdctl lease` takes it; '' without a lease. */

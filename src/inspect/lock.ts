@@ -68,6 +68,6 @@ export async function findLock(
 ): Promise<Lock> {
   const conf = await readCtdbConf(system.run, system.env);
   const { warnings, ...lock } = await nameLock(withLockString(choice, conf.lock, system.env), system);
-  for (const warning of warnings) onWarning(warning);
+  for (const warning of warnings) if (!lock.config.acceptWarnings.includes(warning.id)) onWarning(warning);
   return openLock(lock, system.clock);
 }

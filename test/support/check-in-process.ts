@@ -38,7 +38,7 @@ export class CheckedNode {
       { options: { config: configFile, json: true } },
       {
         clock: makeRealClock(),
-        host: { hostName: 'node1' },
+        host: { hostName: 'node1', isDead: () => false },
         run: (name, args) => {
           const said = this.programs[name];
           const stdout = typeof said === 'function' ? said(args) : said;

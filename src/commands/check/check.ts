@@ -7,7 +7,7 @@ import { type CommandContext, type CommandStatus, unlessInterrupted } from '../c
 import { runChecks } from './checklist.ts';
 import { statusOf } from './finding.ts';
 import { pluginResult } from './plugin.ts';
-import { reportJson, reportText } from './report.ts';
+import { reportBrief, reportJson, reportText } from './report.ts';
 
 // That of most monitoring plugins.
 const PLUGIN_TIMEOUT_S = 10;
@@ -30,9 +30,9 @@ async function asReport(
   { options }: Args<'check'>,
   context: CommandContext,
 ): Promise<CommandStatus> {
-  const { out, err } = context;
+  const { out, err, version } = context;
   const showProgress = (text: string): void => {
-    if (err.isTerminal && !options.json) err.write(`\r\u001b[K${text}`);
+    if (err.isTerminal && !options.json && !options.brief) err.write(`\r\u001b[K${text}`);
   };
   await gatherFacts(facts, choiceOf(options), context, {
     isReadOnly: false,
@@ -42,7 +42,9 @@ async function asReport(
   });
   showProgress('');
   const findings = runChecks(facts);
-  out.write(options.json ? reportJson(findings) : reportText(findings, out));
+  if (options.json) out.write(reportJson(findings, facts, version));
+  else if (options.brief) out.write(reportBrief(findings, facts, version, out));
+  else out.write(reportText(findings, options.verbose, out));
   return statusOf(findings);
 }
 

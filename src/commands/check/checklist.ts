@@ -29,6 +29,7 @@ const CHECKS: readonly Check[] = [
   versions.checkVersions,
   store.checkSameCluster,
   holder.checkHolder,
+  holder.checkRenewing,
   endpoints.checkAnonymousAccess,
   endpoints.checkProxies,
   lease.checkPermission,
@@ -46,6 +47,17 @@ const CHECKS: readonly Check[] = [
   selinux.checkSelinux,
 ];
 
+/** A warning that `accept_warnings` lists becomes a note. A problem stays one, whatever its identifier. */
 export function runChecks(facts: Facts): Finding[] {
-  return CHECKS.flatMap((check) => [...check(facts)]);
+  const accepted = facts.config?.acceptWarnings ?? [];
+  return CHECKS.flatMap((check) => [...check(facts)]).map((finding) =>
+    finding.verdict === 'warning' && accepted.includes(finding.id)
+      ? {
+          ...finding,
+          verdict: 'note',
+          message: `${finding.message} (accepted: ${finding.id})`,
+          remedy: undefined,
+        }
+      : finding,
+  );
 }

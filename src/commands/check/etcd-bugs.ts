@@ -5,9 +5,8 @@
 type Bugs = Readonly<Record<string, string>>;
 
 const ENDANGERING: Bugs = {
-  'bug #15247: after a raft leader has stalled, etcd can end a lease that is still renewed':
+  'bug #15247: after a raft leader has stalled, etcd can revoke a lease that is still renewed':
     '3.4.0-3.4.31 3.5.0-3.5.13',
-  'bug #20418: a read can be stale after a member has stalled': '3.4.20-3.4.42 3.5.0-3.5.28 3.6.0-3.6.9',
   'a bug: a full database (alarm NOSPACE) also ends the lock of a living holder': '3.4.0-3.4.20 3.5.0-3.5.7',
   'a bug: members can have different data after a crash': '3.5.0-3.5.3',
   'a bug: members can have different revisions after a crash during a defragmentation': '3.5.0-3.5.6',
@@ -21,6 +20,7 @@ const ENDANGERING: Bugs = {
 
 /** The helper protects the lock against these, or does not need what is broken. */
 const HARMLESS: Bugs = {
+  'bug #20418: a read can be stale after a member has stalled': '3.4.20-3.4.42 3.5.0-3.5.28 3.6.0-3.6.9',
   'bug #18069: leases cost the members much CPU and traffic': '3.4.31-3.4.34 3.5.13-3.5.16',
   'bug #20590: a renewal is reported as successful for a lease that was revoked':
     '3.4.0-3.4.38 3.5.0-3.5.23 3.6.0-3.6.5 3.7.0-',
@@ -64,24 +64,20 @@ export function isAtLeast(version: string, release: string): boolean {
 /** One bug of a release. */
 export interface KnownBug {
   readonly what: string;
-  readonly endangersLock: boolean;
+  readonly affectsLock: 'yes' | 'withOption' | 'no';
   /** The first release of the same line without the bug; empty when there is none. */
   readonly fixedIn: string;
 }
 
 /** The known bugs of a version such as `3.4.23`. */
 export function bugsOf(version: string): KnownBug[] {
-  const inTable = (bugs: Bugs, endangersLock: boolean, effect = ''): KnownBug[] =>
+  const inTable = (bugs: Bugs, affectsLock: KnownBug['affectsLock']): KnownBug[] =>
     Object.entries(bugs).flatMap(([what, releases]) => {
       const range = releases.split(' ').find((one) => one.startsWith(`${lineOf(version)}.`));
       if (range === undefined) return [];
       const [since = '', fixedIn = ''] = range.split('-');
       const isFixed = fixedIn !== '' && isAtLeast(version, fixedIn);
-      return isAtLeast(version, since) && !isFixed ? [{ what: what + effect, endangersLock, fixedIn }] : [];
+      return isAtLeast(version, since) && !isFixed ? [{ what, affectsLock, fixedIn }] : [];
     });
-  return [
-    ...inTable(ENDANGERING, true),
-    ...inTable(OPTIONAL, false),
-    ...inTable(HARMLESS, false, '; the lock is not affected'),
-  ];
+  return [...inTable(ENDANGERING, 'yes'), ...inTable(OPTIONAL, 'withOption'), ...inTable(HARMLESS, 'no')];
 }

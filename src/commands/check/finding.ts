@@ -10,6 +10,8 @@ export interface Finding extends Diagnostic {
   readonly area: string;
   /** Empty when it is not about one endpoint. */
   readonly endpoint: string;
+  /** Printed only with -v, and in JSON. */
+  readonly isDetail?: true;
 }
 
 export type Findings = Iterable<Finding>;
@@ -31,6 +33,8 @@ export const ok = (id: string, message: string, endpoint = ''): Finding =>
 /** A fact that needs no action. */
 export const note = (id: string, message: string, endpoint = ''): Finding =>
   finding('note', { id, message, endpoint });
+
+export const detail = (id: string, message: string): Finding => ({ ...note(id, message), isDetail: true });
 
 /** The lock works, but something needs attention. */
 export const warning = (id: string, message: string, remedy: string, endpoint = ''): Finding =>

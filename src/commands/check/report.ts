@@ -1,19 +1,29 @@
 import { diagnosticText } from '../../base/diagnostic.ts';
+import { clusterIdText } from '../../base/ids.ts';
 import { fillLines, type Output, paint, printable } from '../../cli/output.ts';
-import { type Finding, statusOf, type Verdict } from './finding.ts';
+import type { Facts } from '../../inspect/facts.ts';
+import { clusterIdsOf } from './checks/cluster.ts';
+import { type Finding, needsAction, statusOf, type Verdict } from './finding.ts';
 
 const STYLES = { ok: 'green', note: 'dim', warning: 'yellow', problem: 'red' } as const;
 
 const VERDICT_WIDTH = 'problem'.length;
 const AREA_WIDTH = 'permission'.length;
 
-// A narrower column of text is left to the terminal to break.
+// A narrower column of text is hard to read, so the text then goes below its subject.
 const NARROWEST_TEXT = 30;
+const NARROW_INDENT = 2;
 
 // A command, or the line for ctdb.conf, is not broken: it is there to be copied.
-const UNBROKEN = /(?:etcdctl|cluster lock =) (?:(?! \[)[^,;)])*[,;)]*|\S+/g;
+const UNBROKEN = /(?:etcdctl|(?:cluster|recovery) lock =) (?:(?! \[)[^,;)])*[,;)]*|\S+/g;
 
-export function reportJson(findings: readonly Finding[]): string {
+/** What has to be the same on all nodes. Null is unknown. */
+function identityOf(facts: Facts): { lock: string | null; clusterId: string | null } {
+  const [id, other] = clusterIdsOf(facts);
+  return { lock: facts.directory?.slice(0, -1) ?? null, clusterId: id && !other ? clusterIdText(id) : null };
+}
+
+export function reportJson(findings: readonly Finding[], facts: Facts, version: string): string {
   const results = findings.map(({ verdict, area, id, endpoint, message, remedy = null }) => ({
     verdict,
     area,
@@ -23,11 +33,30 @@ export function reportJson(findings: readonly Finding[]): string {
     remedy,
   }));
   const verdict = ['ok', 'warnings', 'broken'][statusOf(findings)];
-  return `${JSON.stringify({ verdict, results }, undefined, 2)}\n`;
+  const { lock, clusterId } = identityOf(facts);
+  return `${JSON.stringify({ verdict, lock, cluster_id_hex: clusterId, version, results }, undefined, 2)}\n`;
 }
 
-export function reportText(findings: readonly Finding[], out: Output): string {
-  return `${findingLines(findings, out)}${summary(findings, out)}\n`;
+export function reportText(findings: readonly Finding[], withDetails: boolean, out: Output): string {
+  const shown = findings.filter(({ isDetail }) => withDetails || !isDetail);
+  return `${findingLines(shown, out)}${summary(findings, out)}\n`;
+}
+
+/** Healthy nodes of one cluster print the same single line, so that a node that differs stands out. */
+export function reportBrief(
+  findings: readonly Finding[],
+  facts: Facts,
+  version: string,
+  out: Output,
+): string {
+  const { lock, clusterId } = identityOf(facts);
+  const parts = [
+    `${summary(findings, out)};`,
+    `lock ${lock ?? 'unknown'},`,
+    `cluster ID ${clusterId ?? 'unknown'},`,
+    `version ${version}`,
+  ];
+  return `${findingLines(findings.filter(needsAction), out)}${fillLines(parts, out.columns ?? Infinity).join('\n')}\n`;
 }
 
 /** On a terminal, wrapped to its width; elsewhere one line each, for programs that read them. */
@@ -42,12 +71,15 @@ function findingLine(finding: Finding, endpointWidth: number, out: Output): stri
   // A line with a remedy shows its identifier, under which the failure guide has an entry.
   const tag = `[${id}]`;
   const text = printable(diagnosticText(finding)) + (remedy === undefined ? '' : ` ${tag}`);
-  const indent = VERDICT_WIDTH + 2 + subject.length;
-  const width = (out.columns ?? Infinity) - indent;
+  const columns = out.columns ?? Infinity;
+  const beside = VERDICT_WIDTH + 2 + subject.length;
+  const isBeside = columns - beside >= Math.min(NARROWEST_TEXT, text.length);
+  const indent = isBeside ? beside : NARROW_INDENT;
+  const newLine = `\n${' '.repeat(indent)}`;
   const lines =
-    text.length <= width || width < NARROWEST_TEXT ? [text] : fillLines(text.match(UNBROKEN) ?? [], width);
-  const shown = lines.join(`\n${' '.repeat(indent)}`).replace(tag, paint(out, 'dim', tag));
-  return `${paint(out, STYLES[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${subject}${shown}`;
+    text.length <= columns - indent ? [text] : fillLines(text.match(UNBROKEN) ?? [], columns - indent);
+  const shown = (isBeside ? subject : subject.trimEnd() + newLine) + lines.join(newLine);
+  return `${paint(out, STYLES[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${shown.replace(tag, paint(out, 'dim', tag))}`;
 }
 
 function summary(findings: readonly Finding[], out: Output): string {

@@ -28,7 +28,8 @@ test('a bug is known from its first release to its fix, in each line by itself',
   ]) {
     const found = bugsOf(version).filter(({ what }) => what.includes(bug));
     assert.equal(found.length, Number(isThere), `${version} ${bug}`);
-    if (bug === 'revoked client') assert.doesNotMatch(found[0]?.what ?? '', /not affected/);
+    if (bug === 'revoked client') assert.notEqual(found[0]?.affectsLock, 'no');
+    if (bug === '#20418' && isThere) assert.equal(found[0].affectsLock, 'no');
   }
   assert.equal(bugsOf('3.4.23')[0]?.fixedIn, '3.4.31');
   assert.deepEqual([bugsOf('3.3.25'), bugsOf('nonsense')], [[], []]);

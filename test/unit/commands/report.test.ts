@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { runChecks } from '../../../src/commands/check/checklist.ts';
+import { pluginResult } from '../../../src/commands/check/plugin.ts';
 import { problem } from '../../../src/commands/check/finding.ts';
-import { findingLines } from '../../../src/commands/check/report.ts';
+import { findingLines, reportBrief, reportJson, reportText } from '../../../src/commands/check/report.ts';
 import { fillLines } from '../../../src/cli/output.ts';
+import { healthyFacts } from '../../support/facts.ts';
 
 const REMEDY = 'check that etcd runs there';
 
@@ -28,19 +31,25 @@ void describe('a line of check', () => {
         '',
       ].join('\n'),
     );
-    for (let columns = 63; columns < 110; columns += 1) {
+    for (let columns = 33; columns < 110; columns += 1) {
       const lines = written(columns).trimEnd().split('\n');
       assert.ok(lines.every((line) => line.length <= columns));
-      assert.equal(lines.map((line) => line.trim()).join(' '), ONE_LINE.trim());
+      assert.equal(
+        lines
+          .map((line) => line.trim())
+          .join(' ')
+          .replace(/ +/g, ' '),
+        ONE_LINE.trim().replace(/ +/g, ' '),
+      );
     }
   });
 
-  test('is one line for a pipe, a wide terminal, and one that is too narrow for columns', () => {
-    for (const columns of [undefined, 200, ONE_LINE.length - 1, 40]) assert.equal(written(columns), ONE_LINE);
+  test('is one line for a pipe and for a wide terminal', () => {
+    for (const columns of [undefined, 200, ONE_LINE.length - 1]) assert.equal(written(columns), ONE_LINE);
   });
 
   test('has its identifier dim, wherever the line is broken', () => {
-    for (let columns = 63; columns < 110; columns += 1)
+    for (let columns = 33; columns < 110; columns += 1)
       assert.ok(written(columns, true).endsWith('\u001b[2m[net-refused]\u001b[22m\n'));
   });
 });
@@ -58,4 +67,46 @@ test('a command or the line for ctdb.conf has a line of its own and is not broke
 test('a word that is longer than a line is not broken', () => {
   assert.deepEqual(fillLines(['a', 'longword', 'b'], 3), ['a', 'longword', 'b']);
   assert.deepEqual(fillLines([], 3), []);
+});
+
+const plugin = (facts, isComplete = true) =>
+  pluginResult(facts, runChecks(facts), { isComplete, timeoutMs: 10_000, tookMs: 1 });
+
+test("Debian 12's etcd takes one line, has its details under -v, and can be accepted", () => {
+  const facts = healthyFacts();
+  for (const probe of facts.probes) probe.version = '3.4.23';
+  const lines = (isVerbose) => reportText(runChecks(facts), isVerbose, {}).match(/^\w+ +version .*/gm);
+  assert.match(lines(false).join('\n'), /^warning .* 3\.4\.42 .*\[version-bug]$/);
+  assert.match(lines(true).join('\n'), /^note .*#15247/m);
+  assert.equal(plugin(facts).status, 1);
+  facts.config.acceptWarnings = ['version-bug'];
+  assert.match(lines(false).join('\n'), /^note .*$/);
+  assert.equal(plugin(facts).status, 0);
+});
+
+test('--brief has what needs action, and one line with what the nodes must agree on', () => {
+  const brief = (facts, out = {}) => reportBrief(runChecks(facts), facts, '1.2.3', out);
+  const facts = healthyFacts();
+  assert.match(brief(facts), /^All is well.* \/_locks\/_ctdb\/FILES,.* abc,.* 1\.2\.3\n$/);
+  facts.config.watchdog = false;
+  assert.match(brief(facts), /^warning .*\[times-watchdog]\n.*1 warning.* abc,.*\n$/);
+  assert.doesNotMatch(brief(facts, { columns: 40 }), /.{41}/);
+  assert.match(brief({ configFailure: { id: 'conf-key', message: '' } }), /\nNot ready.*unknown.*unknown/);
+});
+
+test('JSON has the cluster ID in hex, and keeps message and remedy apart whatever they contain', () => {
+  const json = JSON.parse(reportJson([problem('conf-refused', 'is "x; y"', 'a; b')], healthyFacts(), '1'));
+  assert.deepEqual(
+    [json.cluster_id_hex, json.results[0].text, json.results[0].remedy],
+    ['abc', 'is "x; y"', 'a; b'],
+  );
+});
+
+test('a plugin warns of a holder that has stopped renewing, and after its timeout knows only problems', () => {
+  const facts = healthyFacts();
+  facts.view.contenders[0].lease.remainingMs = 3_000;
+  assert.match(plugin(facts).line, /^CTDB LOCK WARNING - .*\[holder-stalled] \| /);
+  assert.equal(plugin(facts, false).status, 3);
+  facts.alarms = [{ memberId: '1', alarm: 'NOSPACE' }];
+  assert.equal(plugin(facts, false).status, 2);
 });

@@ -1,7 +1,8 @@
 import { shellWord } from '../../../base/shell-word.ts';
+import { isRenewalOverdue, renewalAgeMs } from '../../../inspect/lock-view.ts';
 import { describeContender } from '../../contender.ts';
 import type { Facts } from '../../../inspect/facts.ts';
-import { type Findings, ok, problem, warning } from '../finding.ts';
+import { type Finding, type Findings, ok, problem, warning } from '../finding.ts';
 
 export function* checkHolder({ config, view }: Facts): Findings {
   if (config === undefined || view === undefined) return;
@@ -31,6 +32,21 @@ export function* checkHolder({ config, view }: Facts): Findings {
         `end that program${holds ? ', or run ctdb_etcd_lock release' : ''}`,
       );
   }
+}
+
+/** A warning only: the lease expires by itself, and another node then takes the lock. */
+export function* checkRenewing({ view, isHolderDead }: Facts): Findings {
+  const holder = view?.contenders[0];
+  if (holder === undefined) return;
+  const stalled = (what: string): Finding =>
+    warning(
+      'holder-stalled',
+      `the holder, ${describeContender(holder)}, ${what}`,
+      "see CTDB's log on that node; the lock is free when the lease expires",
+    );
+  if (isHolderDead) yield stalled('has exited without releasing the lock');
+  else if (holder.lease && isRenewalOverdue(holder))
+    yield stalled(`has not renewed its lease for ${renewalAgeMs(holder.lease) / 1_000} s`);
 }
 
 export function* checkPythonLock({ pythonLock }: Facts): Findings {

@@ -1,5 +1,5 @@
 import type { Facts } from '../../../inspect/facts.ts';
-import { type Findings, note, ok, problem, warning } from '../finding.ts';
+import { detail, type Findings, note, ok, problem, warning } from '../finding.ts';
 import { bugsOf, isAtLeast, isKnownLine, lastOfEndedLine } from '../etcd-bugs.ts';
 
 export function* checkVersions({ probes = [] }: Facts): Findings {
@@ -14,17 +14,30 @@ export function* checkVersions({ probes = [] }: Facts): Findings {
   }
 }
 
+/** One line for a release, and the details below it. */
 function* knownBugs(version: string): Findings {
+  const bugs = bugsOf(version);
+  const fixes = bugs.filter(({ affectsLock }) => affectsLock === 'yes').map(({ fixedIn }) => fixedIn);
+  if (fixes.length > 0)
+    yield warning(
+      'version-bug',
+      `etcd ${version} has ${fixes.length} known bug${fixes.length === 1 ? '' : 's'} that can affect the lock, see check -v`,
+      `upgrade to ${fixes.reduce((a, b) => (isAtLeast(a, b) ? a : b))} or later, or add version-bug to accept_warnings`,
+    );
+  else {
+    const unless = bugs.some(({ affectsLock }) => affectsLock === 'withOption')
+      ? ' with default options, see check -v'
+      : '';
+    yield ok('version-ok', `etcd ${version} has no known bug that affects the lock${unless}`);
+  }
+  for (const { what, affectsLock, fixedIn } of bugs)
+    yield affectsLock === 'no'
+      ? detail('version-proof', `etcd ${version} has ${what}; the lock is not affected`)
+      : detail('version-detail', `etcd ${version} has ${what}; fixed in ${fixedIn}`);
   const last = lastOfEndedLine(version);
   if (last !== undefined)
-    yield note('version-ended', `the line of etcd ${version} has ended with ${last} and gets no more fixes`);
-  const bugs = bugsOf(version);
-  for (const { what, endangersLock, fixedIn } of bugs) {
-    const message = `etcd ${version} has ${what}`;
-    yield endangersLock
-      ? warning('version-bug', message, `upgrade to ${fixedIn} or later`)
-      : note('version-proof', message);
-  }
-  if (bugs.length === 0)
-    yield ok('version-ok', `etcd ${version} has fixes for all bugs that this program knows`);
+    yield detail(
+      'version-ended',
+      `the branch of etcd ${version} is end of life, and gets no fixes after ${last}`,
+    );
 }

@@ -121,7 +121,10 @@ const ROWS = [
   ['', set({ 'probes.0.status.dbSizeBytes': 2 ** 40, 'probes.0.status.dbQuotaBytes': Infinity })],
   ['problem version-old', set({ 'probes.*.version': '3.2.32' })],
   ['note version-mixed, note version-unknown', set({ 'probes.0.version': '4.0.0' })],
-  ['note version-ended, warning version-bug, note version-proof', set({ 'probes.*.version': '3.4.23' })],
+  [
+    'warning version-bug, note version-detail, note version-proof, note version-ended',
+    set({ 'probes.*.version': '3.4.23' }),
+  ],
 
   ['problem store-members', set({ 'memberLists.2.members': [{ id: '3' }] })],
   ['problem store-behind', set({ 'revisions.1.revision': 8n })],
@@ -131,6 +134,11 @@ const ROWS = [
   ['warning members-few, warning etcd-local', standalone('unclear')],
 
   ['ok holder-none', set({ 'view.contenders': [] })],
+  ['', set({ [`${HOLDER}.lease.remainingMs`]: 6_000 })],
+  ['warning holder-stalled', set({ [`${HOLDER}.lease.remainingMs`]: 5_000 }), /3 s/],
+  ['', set({ [`${HOLDER}.lease.remainingMs`]: 4_000, [`${HOLDER}.record.refreshMs`]: 4_000 })],
+  ['', set({ [`${HOLDER}.lease`]: null })],
+  ['warning holder-stalled', set({ isHolderDead: true })],
   ['warning holder-ttl', set({ [`${HOLDER}.record.ttlMs`]: 20_000 })],
   [
     'problem holder-forever',
@@ -184,6 +192,16 @@ const ROWS = [
   ['warning ctdb-leaderless', set({ leaderWhileFree: { kind: 'none' } })],
   ['problem ctdb-rival', set({ 'ctdb.leader': { kind: 'none' } })],
   ['', (facts) => set({ 'ctdb.leader': { kind: 'none' }, wallNowMs: facts.wallNowMs - 40_000 })(facts)],
+
+  [
+    'note times-watchdog, warning members-one',
+    set({
+      'config.acceptWarnings': ['times-watchdog'],
+      'config.watchdog': false,
+      'config.useOtherMembers': false,
+    }),
+  ],
+  ['problem renewal-slow', set({ 'config.acceptWarnings': ['renewal-slow'], 'dryRun.renewalsMs': [1_200] })],
 
   ['ok selinux-ok', set({ selinux: { isModuleLoaded: true } })],
   ['note selinux-unseen', set({ selinux: {} })],
