@@ -96,9 +96,9 @@ export const COMMANDS = {
     ],
   },
   status: {
-    summary: 'show the holder of the lock',
+    summary: 'show the holder of the lock and the etcd members',
     description: `Shows the holder of the lock, since when, how much time the lease has left, who waits for the lock,
-      and whether the leader of CTDB is the holder's node.`,
+      whether the leader of CTDB is the holder's node, whether this node is fenced, and a table of the etcd members.`,
     failure: 'Cannot find the holder of the lock',
     options: {
       ...LOCK_OPTIONS,

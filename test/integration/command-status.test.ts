@@ -53,6 +53,12 @@ void describe('status, on three members', () => {
     const json = JSON.parse(stdout);
     assert.equal(status, 0);
     assert.equal(json.state, 'held');
+    assert.equal(BigInt(json.cluster_id_hex.replace(/^(0x)?/, '0x')), BigInt(json.cluster_id));
+    assert.deepEqual(
+      json.members.map(({ endpoint, state }) => [endpoint, state]),
+      cluster.members.map(({ endpoint }) => [endpoint, 'running']),
+    );
+    assert.equal(json.members.filter(({ role, name }) => role === 'leader' && name).length, 1);
     assert.equal(json.holder?.['pid'], holder.pid);
     assert.equal(json.holder['pnn'], 3);
     assert.deepEqual(json.ctdb, { leader: 3, runs: true, agrees: true });
@@ -89,6 +95,7 @@ void describe('status, on three members', () => {
     await holder.exited();
     const { stdout } = await runAdmin(['status', '--json'], bench.environment);
     assert.equal(JSON.parse(stdout).holder_is_dead, true);
+    assert.match((await runAdmin(['check', '--plugin'], bench.environment)).stdout, /\[holder-stalled]/);
   });
 
   test('a holder record of a stranger cannot colour or clear the terminal', async () => {
@@ -132,11 +139,18 @@ void describe('status, on three members', () => {
   });
 });
 
-test('status without any member that answers cannot tell, and says why', async () => {
+test('status without any member that answers says why, and that this node is fenced', async () => {
   await using cluster = await EtcdCluster.start();
   await using bench = await LockBench.make(cluster);
   await bench.configure({ hosts: '127.0.0.1:1' });
-  const { status, stdout, stderr } = await runAdmin(['status', '--json'], bench.environment);
+  const frozen = `case $* in *statistics) echo frozen 1 ;; *runstate) echo RUNNING ;; *) printf '|Banned|\\n|0|' ;; esac`;
+  const env = { ...bench.environment, PATH: `${await bench.script('ctdb', frozen)}:/usr/bin:/bin` };
+  const [text, { status, stdout, stderr }] = await Promise.all([
+    runAdmin(['status'], env),
+    runAdmin(['status', '--json'], env),
+  ]);
+  assert.match(text.stdout, /^Node +fenced[^]*127\.0\.0\.1:1 .*\[net-refused]/m);
+  assert.equal(JSON.parse(stdout).node_state, 'fenced');
   assert.equal(status, 2);
   const { state, error } = JSON.parse(stdout);
   assert.equal(state, 'unknown');

@@ -3,7 +3,7 @@ import { DiagnosticError, EtcdError } from '../../base/errors.ts';
 import { certificatesOf } from '../../inspect/tls/expiry.ts';
 import { asEtcdError } from '../../inspect/call.ts';
 import { memberCertificates, probeEndpoint } from '../../inspect/endpoint.ts';
-import { type Args, choiceOf } from '../../cli/table.ts';
+import { type Args, choiceOf, COMMANDS } from '../../cli/table.ts';
 import {
   type CommandContext,
   type CommandStatus,
@@ -11,15 +11,18 @@ import {
   unlessInterrupted,
   warnOn,
 } from '../context.ts';
+import { readFenceState } from '../../ctdb/fence-probe.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
 import { findV2Lock } from '../../etcd/v2-lock.ts';
 import { metricsText, type Observation } from './metrics.ts';
 import { type LockView, viewLock, withPnn } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
-import { changeLine, statusJson, statusText } from './text.ts';
+import { statusJson } from './json.ts';
+import { memberTable, readMembers } from './members.ts';
+import { changeLine, statusText, unknownText } from './text.ts';
 
 // etcd's watch reports changes at once. This interval covers what the watch does not report, such as a broken watch.
-const LOOK_AGAIN_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 const statusOf = ({ contenders }: LockView): CommandStatus => (contenders.length > 0 ? 0 : 1);
 
@@ -36,22 +39,48 @@ async function show(args: Args<'status'>, context: CommandContext): Promise<Comm
   if (args.options.openmetrics) return statusAsMetrics(args, context);
   const lock = await findLock(choiceOf(args.options), context, warnOn(context));
   try {
-    if (args.options.watch) return await follow(lock, args, context);
-    const [view, leader] = await Promise.all([look(lock, context), ctdbLeader(context.run)]);
-    const named = await withPnn(view, context.host.hostName, context.run);
-    context.out.write(
-      args.options.json
-        ? `${JSON.stringify(statusJson(named, leader, context), undefined, 2)}\n`
-        : statusText(named, leader, context),
-    );
-    if (view.contenders.length === 0) await warnOfV2Lock(lock, context);
-    return statusOf(view);
+    return await (args.options.watch ? follow : showOnce)(lock, args, context);
   } finally {
     lock.members.close();
   }
 }
 
-function look(lock: Lock, { clock }: CommandContext): Promise<LockView> {
+/** The members and this node are shown also when the lock cannot be read: that is when they matter most. */
+async function showOnce(
+  lock: Lock,
+  { options }: Args<'status'>,
+  context: CommandContext,
+): Promise<CommandStatus> {
+  const { clock, host, out, run } = context;
+  const [view, leader, node, members] = await Promise.all([
+    readLock(lock, context).then((found) => withPnn(found, host.hostName, run), asEtcdError),
+    ctdbLeader(run),
+    readFenceState(run),
+    readMembers(lock, clock),
+  ]);
+  const isUnknown = view instanceof EtcdError;
+  if (options.json) {
+    const json = isUnknown
+      ? { state: 'unknown', error: failureLine(view) }
+      : statusJson(view, leader, context);
+    out.write(`${JSON.stringify({ ...json, node_state: node ?? null, members }, undefined, 2)}\n`);
+  } else {
+    const text = isUnknown
+      ? unknownText(lock.directory, node, context)
+      : statusText(view, leader, node, context);
+    out.write(`${text}\n${memberTable(members, out)}`);
+  }
+  if (isUnknown) return fail(view, context);
+  if (view.contenders.length === 0) await warnOfV2Lock(lock, context);
+  return statusOf(view);
+}
+
+function fail(error: EtcdError, { err }: CommandContext): CommandStatus {
+  err.write(`${COMMANDS.status.failure}: ${failureLine(error)}\n`);
+  return 2;
+}
+
+function readLock(lock: Lock, { clock }: CommandContext): Promise<LockView> {
   return viewLock(lock.directory, lock.members, clock.now() + COMMAND_TIMEOUT_MS);
 }
 
@@ -73,7 +102,7 @@ async function follow(lock: Lock, args: Args<'status'>, context: CommandContext)
   while (!interrupted.aborted) {
     let fromRevision: bigint | undefined;
     try {
-      const view = await look(lock, context);
+      const view = await readLock(lock, context);
       last = statusOf(view);
       fromRevision = view.revision + 1n;
       const line = changeLine(view);
@@ -108,7 +137,7 @@ async function untilChange(
     fromRevision === undefined
       ? undefined
       : members.preferred.watchDirectory(directory, fromRevision, { onChange, onEnd: () => undefined });
-  await sleepUntil(clock, clock.now() + LOOK_AGAIN_MS, AbortSignal.any([changed.signal, interrupted]));
+  await sleepUntil(clock, clock.now() + POLL_INTERVAL_MS, AbortSignal.any([changed.signal, interrupted]));
   stop?.();
 }
 
@@ -117,7 +146,7 @@ async function untilChange(
  * reads.
  */
 async function statusAsMetrics(args: Args<'status'>, context: CommandContext): Promise<CommandStatus> {
-  const { clock, err, host, out, run, version } = context;
+  const { clock, host, out, run, version } = context;
   const startedAtMs = clock.now();
   const write = (seen: Omit<Observation, 'version' | 'tookMs'>): void => {
     out.write(metricsText({ ...seen, version, tookMs: clock.now() - startedAtMs }));
@@ -132,7 +161,10 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
   const { config, directory, members, each } = lock;
   try {
     // Not at the same time: a call that gets no answer in time closes its connection, and with it the other calls there.
-    const view = await look(lock, context).then((found) => withPnn(found, host.hostName, run), asEtcdError);
+    const view = await readLock(lock, context).then(
+      (found) => withPnn(found, host.hostName, run),
+      asEtcdError,
+    );
     const [leader, probed] = await Promise.all([
       ctdbLeader(run),
       Promise.all(
@@ -152,8 +184,7 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
     };
     if (view instanceof EtcdError) {
       write(seen);
-      err.write(`Cannot find the holder of the lock: ${failureLine(view)}\n`);
-      return 2;
+      return fail(view, context);
     }
     write({ ...seen, view, isHeldHere: isHeldHere(view, context) });
     return statusOf(view);

@@ -1,8 +1,23 @@
-import { formatColumns, formatDuration, formatFields, paint, printable } from '../../cli/output.ts';
+import { clusterIdText } from '../../base/ids.ts';
+import type { FenceState } from '../../ctdb/fence-probe.ts';
+import {
+  formatColumns,
+  formatDuration,
+  formatFields,
+  type Output,
+  paint,
+  printable,
+} from '../../cli/output.ts';
 import { describeContender } from '../contender.ts';
 import type { CommandContext } from '../context.ts';
 import type { CtdbLeader } from '../../ctdb/leader.ts';
-import { type Contender, leaseText, type LockView } from '../../inspect/lock-view.ts';
+import {
+  type Contender,
+  isRenewalOverdue,
+  leaseText,
+  type LockView,
+  renewalAgeMs,
+} from '../../inspect/lock-view.ts';
 
 /** The lock in one line. The line changes only when the lock changes hands. */
 export function changeLine({ contenders }: LockView): string {
@@ -17,10 +32,10 @@ function leaseLine(contender: Contender): string {
   const hex = leaseText(contender);
   if (hex === '') return 'none: this key stays until it is deleted';
   const { lease } = contender;
-  if (lease === null) return `${hex}, has ended, or etcd did not tell`;
-  const sinceMs = Math.max(0, lease.grantedTtlMs - lease.remainingMs - 1_000);
+  if (lease === null) return `${hex}, has expired, or etcd did not tell`;
+  const sinceMs = renewalAgeMs(lease);
   const left = `${lease.remainingMs / 1000} of ${lease.grantedTtlMs / 1000} s left`;
-  return `${hex}, ${left}, renewed ${sinceMs === 0 ? 'within the last second' : `about ${sinceMs / 1000} s ago`}`;
+  return `${hex}, ${left}, renewed ${sinceMs === 0 ? 'within the last second' : `about ${sinceMs / 1000} s ago`}${isRenewalOverdue(contender) ? ', overdue' : ''}`;
 }
 
 function sinceLine(since: string, context: CommandContext): string {
@@ -51,8 +66,25 @@ function leaderLine(leader: CtdbLeader, view: LockView, { out }: CommandContext)
   return paint(out, 'yellow', differs);
 }
 
+const NODE_STATES: Readonly<Record<FenceState, string>> = {
+  serving: 'not fenced',
+  fenced: 'fenced: serves no files until a leader recovers it',
+  banned: "banned: serves no files; CTDB's log says whether the fence did that",
+  stopped: 'not fenced, but stopped until ctdb continue',
+  starting: 'not fenced, but waiting for its first recovery',
+};
+
+function nodeFields(node: FenceState | undefined, out: Output): [label: string, value: string][] {
+  return node ? [['Node', paint(out, node === 'serving' ? 'green' : 'red', NODE_STATES[node])]] : [];
+}
+
 /** The lock as text for people: whole lines. */
-export function statusText(view: LockView, leader: CtdbLeader, context: CommandContext): string {
+export function statusText(
+  view: LockView,
+  leader: CtdbLeader,
+  node: FenceState | undefined,
+  context: CommandContext,
+): string {
   const { host, out } = context;
   const [holder, ...others] = view.contenders;
   const record = holder?.record ?? null;
@@ -69,11 +101,16 @@ export function statusText(view: LockView, leader: CtdbLeader, context: CommandC
   if (holder !== undefined) {
     fields.push(
       ['Lease', leaseLine(holder)],
-      ['Revision', `${holder.createRevision.toString()} (the fencing number)`],
+      ['Revision', `${holder.createRevision.toString()} (the fencing token)`],
       ['Key', printable(holder.key)],
     );
   }
-  const text = formatFields([...fields, ['CTDB', leaderLine(leader, view, context)]]);
+  const text = formatFields([
+    ...fields,
+    ['CTDB', leaderLine(leader, view, context)],
+    ...nodeFields(node, out),
+    ['etcd', `cluster ID ${clusterIdText(view.clusterId)}`],
+  ]);
   if (others.length === 0) return text;
   const rows = others.map((other) => [
     '',
@@ -84,50 +121,15 @@ export function statusText(view: LockView, leader: CtdbLeader, context: CommandC
   return `${text}Waiting\n${formatColumns(rows).join('\n')}\n`;
 }
 
-function contenderJson(contender: Contender): object {
-  const { record, lease, key, createRevision, modRevision } = contender;
-  return {
-    key,
-    helper: record !== null,
-    ...(record !== null && {
-      node: record.node,
-      host: record.host,
-      pnn: record.pnn ?? null,
-      pid: record.process.pid,
-      since: record.since,
-      version: record.version,
-      ttl: record.ttlMs / 1000,
-      refresh: record.refreshMs / 1000,
-    }),
-    lease: leaseText(contender) || null,
-    lease_left: lease === null ? null : lease.remainingMs / 1000,
-    lease_ttl: lease === null ? null : lease.grantedTtlMs / 1000,
-    create_revision: Number(createRevision),
-    mod_revision: Number(modRevision),
-  };
-}
-
-/**
- * The lock as JSON.
- * @param leader undefined when CTDB was not asked
- */
-export function statusJson(view: LockView, leader: CtdbLeader | undefined, context: CommandContext): object {
-  const [holder, ...others] = view.contenders;
-  const record = holder?.record ?? null;
-  return {
-    lock: view.directory.slice(0, -1),
-    state: holder === undefined ? 'free' : 'held',
-    holder: holder === undefined ? null : contenderJson(holder),
-    holder_is_dead: record !== null && context.host.isDead(record.process),
-    waiting: others.map(contenderJson),
-    ...(leader !== undefined && {
-      ctdb: {
-        leader: leader.kind === 'leader' ? leader.pnn : null,
-        runs: leader.kind !== 'silent',
-        agrees: agrees(leader, view) ?? null,
-      },
-    }),
-    cluster_id: view.clusterId,
-    revision: Number(view.revision),
-  };
+/** What is left to say when etcd does not show the lock. */
+export function unknownText(
+  directory: string,
+  node: FenceState | undefined,
+  { out }: CommandContext,
+): string {
+  return formatFields([
+    ['Lock', directory.slice(0, -1)],
+    ['State', paint(out, 'red', 'unknown')],
+    ...nodeFields(node, out),
+  ]);
 }

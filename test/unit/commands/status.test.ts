@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { stripVTControlCharacters } from 'node:util';
+import { EtcdError } from '../../../src/base/errors.ts';
+import { memberRow, memberTable } from '../../../src/commands/status/members.ts';
 import { ctdbLeader } from '../../../src/ctdb/leader.ts';
 import { viewLock, withPnn } from '../../../src/inspect/lock-view.ts';
+import { healthyFacts } from '../../support/facts.ts';
 
 const DIRECTORY = '/_locks/_ctdb/FILES/';
 
@@ -52,4 +56,26 @@ test('CTDB tells the number of the holder: by the address of its host, or the ow
   assert.equal(await pnn({}, 'fs2'), 0);
   assert.equal(await pnn({ host: 'fs3' }, 'fs1'), undefined);
   assert.equal(await pnn({ pnn: 5 }, 'fs1'), 5);
+});
+
+test('the table names each member with its role and state, also one that is down', () => {
+  const {
+    probes: [leader, follower],
+    memberLists,
+  } = healthyFacts();
+  const cases = [
+    [leader, 'etcd1 leader running'],
+    [{ ...follower, alarms: [{ alarm: 'NOSPACE' }] }, 'etcd2 follower alarm'],
+    [{ ...follower, status: { ...follower.status, leaderId: '0' } }, 'etcd2 null no leader'],
+    [{ ...follower, status: undefined, version: '\u001b[2J' }, 'etcd2 null running'],
+    [new EtcdError('timeout', 'etcd3:2379', ''), 'etcd3 null failed'],
+    [new EtcdError('noLeader', 'other:2379', ''), 'null null no leader'],
+  ];
+  const rows = cases.map(([result]) => memberRow(result, memberLists[0].members));
+  assert.deepEqual(
+    rows.map(({ name, role, state }) => `${name} ${role} ${state}`),
+    cases.map(([, row]) => row),
+  );
+  // Colors move no column, and are the only control sequences.
+  assert.equal(stripVTControlCharacters(memberTable(rows, { hasColor: true })), memberTable(rows, {}));
 });
