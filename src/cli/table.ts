@@ -137,7 +137,8 @@ export const COMMANDS = {
     summary: 'take the lock away from its holder',
     description: `Shows the holder of the lock, asks for confirmation, and deletes the key of this holder. Deletes nothing
       if the holder has changed in the meantime. The holder notices within milliseconds, or with its next renewal when
-      its etcd member hangs, and CTDB elects a new leader. A holder that cannot reach etcd goes on beside the new one
+      its etcd member hangs, and CTDB elects a new leader. CTDB's log on the holder's node names the user and the host
+      that ran the command. A holder that cannot reach etcd goes on beside the new one
       for up to 7.5 s (with lock_ttl = 9), which is a split brain: wait until its lease has expired instead.`,
     failure: 'Cannot release the lock',
     options: { ...LOCK_OPTIONS, force: { help: 'do not ask' } },

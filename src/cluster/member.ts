@@ -121,7 +121,7 @@ export interface WatchHandlers {
   /** The key was deleted, by a client or because its lease ended. */
   readonly onDelete: () => void;
   /** Another client wrote the key. */
-  readonly onPut: () => void;
+  readonly onPut: (value: string) => void;
   /** The watch ended, and not by `stop`. Called at most once; no other handler is called after it. */
   readonly onEnd: (reason: string) => void;
 }

@@ -90,6 +90,8 @@ export interface AdminMember {
    * etcd checks the permission and the space for both branches before it looks at the condition. Nothing is written.
    */
   rehearse(directory: string, key: string, leaseId: LeaseId, call: CallOptions): Promise<Directory>;
+  /** One transaction: gives the key another value, with the same lease, unless it has changed. Resolves to the key as it is then. */
+  rewriteExactly(found: KeyValue, value: string, call: CallOptions): Promise<KeyValue | undefined>;
   /** One transaction: deletes `key` if it was created and last written in these revisions. */
   deleteExactly(
     found: Pick<KeyValue, 'key' | 'createRevision' | 'modRevision'>,

@@ -27,7 +27,12 @@ export async function readWatch(
   stream.on('error', end);
   stream.on('end', end);
   stream.on('data', ({ events, canceled, cancel_reason: reason }) => {
-    for (const { type } of events) if (!signal.aborted) (type === 'Delete' ? onDelete : onPut)();
+    for (const { type, kv } of events) {
+      if (signal.aborted) break;
+      if (type === 'Delete') onDelete();
+      // Despite its type, the field is null when the response lacks it.
+      else onPut((kv as typeof kv | null)?.value.toString() ?? '');
+    }
     if (canceled) end(reason === '' ? undefined : new Error(reason));
   });
   stream.write({ create_request: { ...range, start_revision: fromRevision.toString() } });

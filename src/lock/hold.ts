@@ -1,6 +1,8 @@
 import { whenAborted } from '../base/clock.ts';
+import { quote } from '../base/quote.ts';
 import type { Deadline } from './deadline.ts';
 import type { EndReason } from './end-reason.ts';
+import { parseHolder } from './holder-record.ts';
 import { watchForLoss } from './loss-watch.ts';
 import type { ParentWatch } from './parent-watch.ts';
 import { watchOthers } from './others.ts';
@@ -60,8 +62,12 @@ export async function hold(
     return promise;
   };
 
+  let releasedBy: string | undefined;
+  const onPut = (value: string): void => {
+    releasedBy = parseHolder(value)?.releasedBy;
+  };
   const untilDeleted: Watcher = async (signal) => {
-    await watchForLoss(held, renewals, tools, signal);
+    await watchForLoss(held, renewals, tools, signal, onPut);
     return { kind: 'keyLost', how: 'the key was deleted, or its lease expired' };
   };
 
@@ -76,7 +82,10 @@ export async function hold(
   if (untilCtdbdHangs !== undefined)
     watchers.push(async (signal) => ({ kind: 'ctdbdHangs', silentMs: await untilCtdbdHangs(signal) }));
   try {
-    return await Promise.race(watchers.map((watcher) => watcher(ended.signal)));
+    const reason = await Promise.race(watchers.map((watcher) => watcher(ended.signal)));
+    // A renewal can notice the deletion before the watch does.
+    if (reason.kind !== 'keyLost' || releasedBy === undefined) return reason;
+    return { kind: 'keyLost', how: `the key is gone after ctdb_etcd_lock release by ${quote(releasedBy)}` };
   } finally {
     ended.abort('unwanted');
     deadline.dispose();

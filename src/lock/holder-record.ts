@@ -19,6 +19,8 @@ export interface HolderRecord {
    * values.
    */
   readonly via: string;
+  /** Who ran `release`, and when. The command adds it just before it deletes the key. */
+  readonly releasedBy?: string;
 }
 
 /** The record as JSON, with durations in seconds. */
@@ -65,7 +67,9 @@ export function parseHolder(value: string): HolderRecord | null {
     return null;
   if (bootId === undefined || namespaces === undefined) return null;
   const addresses = text('addresses')?.split(' ');
+  const releasedBy = text('released_by');
   return {
+    ...(releasedBy && { releasedBy }),
     ...(addresses && { addresses }),
     node: node ?? '',
     host: host ?? '',
@@ -77,6 +81,11 @@ export function parseHolder(value: string): HolderRecord | null {
     refreshMs: refresh * 1000,
     via: via ?? '',
   };
+}
+
+/** Adds `releasedBy` to a value that `parseHolder` reads. Fields of other versions stay. */
+export function withReleasedBy(value: string, releasedBy: string): string {
+  return JSON.stringify({ ...(JSON.parse(value) as object), released_by: releasedBy });
 }
 
 /** `pid 4711 on fs2 since 2026-01-02T03:04:05.000Z`, for messages. */

@@ -28,6 +28,7 @@ export async function watchForLoss(
   proofs: Proofs,
   tools: { readonly members: Members; readonly clock: Clock; readonly log: Log },
   signal: AbortSignal,
+  onPut: (value: string) => void,
 ): Promise<void> {
   const { members, clock, log } = tools;
   while (!signal.aborted) {
@@ -43,7 +44,8 @@ export async function watchForLoss(
         seen.deleted = true;
         finish();
       },
-      onPut: () => {
+      onPut: (value) => {
+        onPut(value);
         proofs.renewNow();
       },
       onEnd: (reason) => {

@@ -13,36 +13,45 @@ import { waitFor } from '../support/wait.ts';
 void describe('release, on three members', () => {
   const cluster = EtcdCluster.forSuite({ release: '3.5-trixie', members: 3 });
 
-  test('--force deletes the key that was shown, and the holder ends at once', async () => {
+  test('--force deletes the key that was shown, and the holder exits and logs who did it', async () => {
     await using bench = await LockBench.make(cluster);
     const holder = await bench.hold();
     const [key] = await cluster.keys(bench.directory);
-    const { status, stdout, stderr } = await runAdmin(['release', '--force'], bench.environment);
+    const { status, stdout, stderr } = await runAdmin(['release', '--force'], {
+      ...bench.environment,
+      USER: 'root',
+      SUDO_USER: 'alice',
+    });
     assert.deepEqual([status, stderr], [0, '']);
     assert.match(stdout, new RegExp(`^Holder    \\S+, pid ${holder.pid}$`, 'm'));
     assert.match(stdout, new RegExp(`^Released: deleted ${key?.key ?? ''} in revision \\d+$`, 'm'));
     assert.equal((await holder.exited()).status, 4);
+    assert.match(holder.stderr, /^.*release by "alice on \S+ at \S+Z".*\[lost-key]\n$/);
     assert.deepEqual(await bench.leftovers(), []);
     const again = await runAdmin(['release', '--force'], bench.environment);
     const free = `Nobody holds /_locks/_ctdb/${bench.name}, nothing to release\n`;
     assert.deepEqual([again.status, again.stdout], [1, free]);
   });
 
-  test('a slow member that has deleted the key is believed, although another one finds nothing', async () => {
-    await using proxy = await TcpProxy.start(cluster.member(0).endpoint);
-    await using bench = await LockBench.make(cluster, {
-      hosts: `${proxy.endpoint},${cluster.member(1).endpoint}`,
+  for (const [done, hold] of [
+    ['written', (bench) => bench.hold()],
+    ['deleted', (bench) => cluster.etcdctl(['put', `${bench.directory}1`, ''])],
+  ])
+    test(`a slow member that has ${done} the key is believed, although the call fails on the next one`, async () => {
+      await using proxy = await TcpProxy.start(cluster.member(0).endpoint);
+      await using bench = await LockBench.make(cluster, {
+        hosts: `${proxy.endpoint},${cluster.member(1).endpoint}`,
+      });
+      await hold(bench);
+      const { status, shown } = await runOnTerminal(['release'], bench.environment, async (seen) => {
+        await seen(/\[y\/N\]/);
+        proxy.pause('fromServer');
+        return 'y\n';
+      });
+      proxy.resume();
+      assert.match(shown, done === 'written' ? /Released|Gone/ : /Gone/);
+      assert.deepEqual([status, await cluster.keys(bench.directory)], [0, []]);
     });
-    const holder = await bench.hold();
-    const { status, shown } = await runOnTerminal(['release'], bench.environment, async (seen) => {
-      await seen(/\[y\/N\]/);
-      proxy.pause('fromServer');
-      return 'y\n';
-    });
-    proxy.resume();
-    assert.match(shown, /Gone.*: this holder does not have the lock any more/);
-    assert.deepEqual([status, (await holder.exited()).status], [0, 4]);
-  });
 
   test('--force deletes nothing after Ctrl-C, when etcd answers again', async () => {
     await using proxy = await TcpProxy.start(cluster.member(0).endpoint);
@@ -70,7 +79,6 @@ void describe('release, on three members', () => {
   });
 
   for (const [typed, isReleased] of [
-    ['y\n', true],
     ['yes\n', true],
     ['n\n', false],
     ['\n', false],

@@ -253,7 +253,7 @@ export class EtcdNode {
     }
     for (const event of this.store.events) {
       if (event.index > this.applied || event.revision < watcher.fromRevision) continue;
-      if (event.key === watcher.key) watcher.onEvent(event.kind);
+      if (event.key === watcher.key) watcher.onEvent(event.kind, event.value);
       watcher.fromRevision = event.revision + 1;
     }
   }

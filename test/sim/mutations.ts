@@ -129,13 +129,13 @@ export const MUTATIONS = [
   {
     name: 'a watch that says nothing proves the lock',
     file: 'src/lock/hold.ts',
-    find: `    await watchForLoss(held, renewals, tools, signal);`,
+    find: `    await watchForLoss(held, renewals, tools, signal, onPut);`,
     replace: `    const stopBelieving = clock.every(500, () => {
       deadline.extendTo(clock.now() + timing.ttlMs - timing.marginMs(timing.ttlMs));
       tools.watchdog.feed(deadline.atMs + 200);
     });
     signal.addEventListener('abort', stopBelieving);
-    await watchForLoss(held, renewals, tools, signal);`,
+    await watchForLoss(held, renewals, tools, signal, onPut);`,
     within: 20_000,
   },
   {

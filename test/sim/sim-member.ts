@@ -107,11 +107,11 @@ export class SimMember {
           server.watch({
             key,
             fromRevision: Number(fromRevision),
-            onEvent: (kind) => {
+            onEvent: (kind, value) => {
               if (isOver) return;
               tell(() => {
                 if (kind === 'delete') handlers.onDelete();
-                else handlers.onPut();
+                else handlers.onPut(value);
               });
             },
             onEnd: (reason) => {

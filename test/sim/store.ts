@@ -136,7 +136,7 @@ export class Store {
     const others = this.keys.filter((each) => each.key !== key);
     const keys = [...others, put].sort((one, other) => Number(one.createRevision - other.createRevision));
     this.#versions.push({ index, keys });
-    this.events.push({ index, revision: this.#revision, kind: 'put', key });
+    this.events.push({ index, revision: this.#revision, kind: 'put', key, value: put.value });
     this.#agreement.onPut(put, author);
   }
 

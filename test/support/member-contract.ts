@@ -163,7 +163,7 @@ function watch(member, key, fromRevision) {
   const events = [];
   const { promise, resolve } = Promise.withResolvers();
   const stop = member.watch(key, fromRevision, {
-    onPut: () => events.push('put'),
+    onPut: (value) => events.push(value),
     onDelete: () => resolve(events.push('delete')),
     onEnd: () => resolve(events.push('end')),
   });
@@ -174,7 +174,7 @@ function watch(member, key, fromRevision) {
 export function eventContract(open) {
   test('a watch begins at its revision, reports no renewal, and nothing once it is stopped', async () => {
     using member = await open();
-    const { key, leaseId, revision } = await contend(member);
+    const { key, leaseId, revision, stored } = await contend(member);
     const [stopped, early] = [watch(member, key, revision + 1n), watch(member, key, revision + 1n)];
     await member.confirmKey(key, revision, withinMs());
     await member.keepAlive(leaseId, withinMs());
@@ -182,7 +182,7 @@ export function eventContract(open) {
     await member.revoke(leaseId, withinMs());
     const late = watch(member, key, revision);
     await Promise.all([early.over(), late.over()]);
-    assert.deepEqual([stopped.events, early.events, late.events], [[], ['delete'], ['put', 'delete']]);
+    assert.deepEqual([stopped.events, early.events, late.events], [[], ['delete'], [stored.value, 'delete']]);
   });
 
   test('a TTL below the minimum is raised, and an expired lease takes its key along', async () => {

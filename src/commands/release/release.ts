@@ -1,78 +1,112 @@
-import { type Args, choiceOf } from '../../cli/table.ts';
+import { EtcdError } from '../../base/errors.ts';
 import { formatFields, paint, printable } from '../../cli/output.ts';
-import { COMMAND_TIMEOUT_MS, findLock } from '../../inspect/lock.ts';
+import { type Args, choiceOf } from '../../cli/table.ts';
+import type { KeyValue } from '../../cluster/member.ts';
+import { asEtcdError } from '../../inspect/call.ts';
+import { type Contender, leaseText, viewLock } from '../../inspect/lock-view.ts';
+import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
+import { withReleasedBy } from '../../lock/holder-record.ts';
 import { describeContender } from '../contender.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
-import { leaseText, viewLock } from '../../inspect/lock-view.ts';
 
-/**
- * Takes the lock away from its holder.
- * @returns 0 done, 1 not done and nothing changed, 2 unknown
- */
-export async function run(args: Args<'release'>, context: CommandContext): Promise<CommandStatus> {
-  const { members, directory } = await findLock(choiceOf(args.options), context, warnOn(context));
-  const { out, err, clock } = context;
+/** Takes the lock away from its holder. */
+export async function run({ options }: Args<'release'>, context: CommandContext): Promise<CommandStatus> {
+  const lock = await findLock(choiceOf(options), context, warnOn(context));
+  const { members, directory } = lock;
+  const { out, clock, interrupted } = context;
   try {
-    const before = await viewLock(directory, members, clock.now() + COMMAND_TIMEOUT_MS);
-    const [holder, next] = before.contenders;
+    const [holder, next] = (await viewLock(directory, members, clock.now() + COMMAND_TIMEOUT_MS)).contenders;
     if (holder === undefined) {
       out.write(`Nobody holds ${directory.slice(0, -1)}, nothing to release\n`);
       return 1;
     }
-    const hex = leaseText(holder);
+    out.write(holderText(holder, directory));
+    if (!(await confirm(options.force, context))) return 1;
+    const key = await recordUser(holder, lock, context);
+    const { succeeded, header } = await members.call(
+      (member, call) => member.deleteExactly(key, call),
+      clock.now() + COMMAND_TIMEOUT_MS,
+      interrupted,
+    );
+    if (!succeeded) return await reportChange(holder, lock, context);
     out.write(
-      formatFields([
-        ['Lock', directory.slice(0, -1)],
-        ['Holder', describeContender(holder)],
-        ...(holder.record === null ? [] : [['Since', printable(holder.record.since)] as const]),
-        ['Key', printable(holder.key)],
-        ['Lease', hex === '' ? 'none' : hex],
-        ['Revision', holder.createRevision.toString()],
-      ]),
+      `${paint(out, 'green', 'Released')}: deleted ${printable(holder.key)} in revision ${header.revision.toString()}\n`,
     );
-    if (out.failure?.isUnread === false) {
-      err.write('Nothing released\n');
-      return 1;
-    }
-    if (!args.options.force) {
-      const answer = await context.ask(
-        'Take the lock away from this holder? CTDB then holds an election [y/N] ',
-      );
-      if (answer === undefined) {
-        err.write('Nothing released: there is no terminal to ask on, use --force\n');
-        return 1;
-      }
-      if (!/^y(es)?$/i.test(answer.trim())) {
-        err.write('Nothing released\n');
-        return 1;
-      }
-    }
-    const byMs = clock.now() + COMMAND_TIMEOUT_MS;
-    const answer = await members.call(
-      (member, call) => member.deleteExactly(holder, call),
-      byMs,
-      context.interrupted,
-    );
-    if (answer.succeeded) {
-      out.write(
-        `${paint(out, 'green', 'Released')}: deleted ${printable(holder.key)} in revision ${answer.header.revision.toString()}\n`,
-      );
-      if (next !== undefined) out.write(`Next in line: ${describeContender(next)}\n`);
-      return 0;
-    }
-    const { contenders } = await viewLock(directory, members, clock.now() + COMMAND_TIMEOUT_MS);
-    const [now] = contenders;
-    const state = now === undefined ? 'nobody holds it now' : `it is held by ${describeContender(now)} now`;
-    const { key: shown, createRevision: taken } = holder;
-    if (contenders.some(({ key, createRevision }) => key === shown && createRevision === taken)) {
-      const how = 'its key was written again in the meantime';
-      err.write(`${paint(err, 'yellow', 'Nothing released')}: ${how}; ${state}\n`);
-      return 1;
-    }
-    // Perhaps by this command: a slow member has deleted it, and another one, asked after that, finds nothing.
-    out.write(`${paint(out, 'green', 'Gone')}: this holder does not have the lock any more; ${state}\n`);
+    if (next !== undefined) out.write(`Next in line: ${describeContender(next)}\n`);
     return 0;
   } finally {
     members.close();
   }
+}
+
+function holderText(holder: Contender, directory: string): string {
+  return formatFields([
+    ['Lock', directory.slice(0, -1)],
+    ['Holder', describeContender(holder)],
+    ...(holder.record === null ? [] : [['Since', printable(holder.record.since)] as const]),
+    ['Key', printable(holder.key)],
+    ['Lease', leaseText(holder) || 'none'],
+    ['Revision', holder.createRevision.toString()],
+  ]);
+}
+
+async function confirm(isForced: boolean, { ask, out, err }: CommandContext): Promise<boolean> {
+  const wasShown = out.failure?.isUnread !== false;
+  if (wasShown && isForced) return true;
+  const answer = wasShown
+    ? await ask('Take the lock away from this holder? CTDB then holds an election [y/N] ')
+    : 'no';
+  if (/^y(es)?$/i.test(answer?.trim() ?? '')) return true;
+  err.write(
+    `Nothing released${answer === undefined ? ': there is no terminal to ask on, use --force' : ''}\n`,
+  );
+  return false;
+}
+
+/**
+ * Writes who releases the lock into a helper's key. The helper sees that by its watch, and logs it when the key is deleted.
+ * A failure must not prevent the release: a full database refuses the write, but not the deletion.
+ * @returns the key in the revision that may be deleted
+ */
+async function recordUser(
+  holder: Contender,
+  { members }: Lock,
+  { clock, env, host, interrupted }: CommandContext,
+): Promise<KeyValue> {
+  if (holder.record === null) return holder;
+  const user = env['SUDO_USER'] || env['LOGNAME'] || env['USER'] || `uid ${process.getuid?.() ?? '?'}`;
+  const value = withReleasedBy(
+    holder.value,
+    `${user} on ${host.hostName} at ${new Date(clock.wallNow()).toISOString()}`,
+  );
+  const found = await members
+    .call(
+      (member, call) => member.rewriteExactly(holder, value, call),
+      clock.now() + COMMAND_TIMEOUT_MS,
+      interrupted,
+    )
+    .catch(asEtcdError);
+  return found instanceof EtcdError || found?.value !== value ? holder : found;
+}
+
+/** The key was not the one that was shown any more. */
+async function reportChange(
+  shown: Contender,
+  { directory, members }: Lock,
+  { clock, out, err }: CommandContext,
+): Promise<CommandStatus> {
+  const { contenders } = await viewLock(directory, members, clock.now() + COMMAND_TIMEOUT_MS);
+  const [now] = contenders;
+  const state = now === undefined ? 'nobody holds it now' : `it is held by ${describeContender(now)} now`;
+  if (
+    contenders.some(({ key, createRevision }) => key === shown.key && createRevision === shown.createRevision)
+  ) {
+    err.write(
+      `${paint(err, 'yellow', 'Nothing released')}: its key was written again in the meantime; ${state}\n`,
+    );
+    return 1;
+  }
+  // Perhaps by this command: a slow member has deleted it, and another one, called after that, finds nothing.
+  out.write(`${paint(out, 'green', 'Gone')}: this holder does not have the lock any more; ${state}\n`);
+  return 0;
 }

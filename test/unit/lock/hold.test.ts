@@ -79,7 +79,7 @@ void describe('a holder', () => {
   void it('proves the lock at once when somebody writes to its key', async () => {
     const { stage } = await stageThatHolds();
     await stage.clock.advance(100);
-    stage.fake.watches[0]?.onPut();
+    stage.fake.watches[0]?.onPut('');
     await settle();
     assert.equal(sent(stage, 'confirmKey'), 1);
   });
