@@ -6,7 +6,7 @@ import { commonNameIn } from './tls/certificate.ts';
 import { loadTls } from './tls/tls-files.ts';
 
 /**
- * Why the member refuses the user of the configuration: that of the login or of the client certificate.
+ * Why the member refuses the user of the configuration: that of `username`, or of the client certificate.
  * @param directory that the user must be able to read and write
  * @returns undefined when this has nothing to add to what the helper says
  */
@@ -43,13 +43,13 @@ export async function explainAuthentication(
   if (name === undefined)
     return {
       id: 'auth-no-cn',
-      message: `the member wants a login, and cert "${certFile}" names no user: it has no CN`,
+      message: `the member requires authentication, and cert "${certFile}" names no user: it has no CN`,
       remedy: 'reissue it with an etcd user as CN, or set username and password_file',
     };
   if (!isDenied)
     return {
       id: 'auth-no-cn',
-      message: `the member wants a login, and does not accept the CN of cert "${certFile}" ("${name}") as one`,
+      message: `the member requires authentication, and does not accept the CN of cert "${certFile}" ("${name}") as a user`,
       remedy: 'start etcd with --client-cert-auth and --trusted-ca-file, or set username and password_file',
     };
   const user = shellWord(name);

@@ -27,7 +27,7 @@ export interface Contender {
   /** True for keys that are named after a lease, as helpers and etcd's own lock client name theirs. */
   readonly isNamedByLease: boolean;
   readonly value: string;
-  /** Null when the lease has ended, when the key has none, or when this user may not read leases. */
+  /** Null when the lease has expired, when the key has none, or when this user may not read leases. */
   readonly lease: LeaseTime | null;
 }
 

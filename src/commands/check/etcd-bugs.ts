@@ -7,7 +7,7 @@ type Bugs = Readonly<Record<string, string>>;
 const ENDANGERING: Bugs = {
   'bug #15247: after a raft leader has stalled, etcd can revoke a lease that is still renewed':
     '3.4.0-3.4.31 3.5.0-3.5.13',
-  'a bug: a full database (alarm NOSPACE) also ends the lock of a living holder': '3.4.0-3.4.20 3.5.0-3.5.7',
+  'a bug: a full database (alarm NOSPACE) also costs a healthy holder its lock': '3.4.0-3.4.20 3.5.0-3.5.7',
   'a bug: members can have different data after a crash': '3.5.0-3.5.3',
   'a bug: members can have different revisions after a crash during a defragmentation': '3.5.0-3.5.6',
   'a bug: a cluster of one member can lose a write after a crash, and its users and roles may not be loaded':

@@ -11,7 +11,7 @@ import { agrees } from './text.ts';
  */
 const HELP = {
   build_info: 'The version of the program, and the lock that it is configured for.',
-  up: '1 when a member of etcd answered the question about the lock, 0 when none answered.',
+  up: '1 when a member of etcd showed the lock, 0 when none did.',
   status_duration_seconds: 'Time that it took to ask.',
   held: '1 when somebody holds the lock.',
   held_by_this_node: '1 when the holder runs on this node.',
@@ -23,11 +23,12 @@ const HELP = {
   last_renewal_age_seconds:
     'Time since the lease was renewed: TTL less the time that is left, up to 1 s too long.',
   waiting: 'Contenders that queue behind the holder, such as etcdctl lock; helpers do not queue.',
-  fencing_revision: 'Create revision of the key of the holder, which grows with each take.',
+  fencing_revision:
+    'Create revision of the key of the holder, the fencing token, which grows with each holder.',
   store_revision: 'Revision of the store of etcd.',
   ctdb_leader_agrees:
     '1 when the leader of CTDB is the node that holds the lock, 0 when it is another one; absent when that cannot be told.',
-  member_reachable: '1 when the member answered, with the TLS and the login of the configuration.',
+  member_reachable: '1 when the member answered, with the TLS settings and credentials of the configuration.',
   member_round_trip_seconds: 'Time that the member took to answer.',
   member_has_leader: '1 when the member knows a raft leader.',
   member_alarms: 'Alarms that the member knows of, NOSPACE or CORRUPT.',
@@ -36,7 +37,7 @@ const HELP = {
     'Size of the database at which the member refuses leases; absent without a limit.',
   member_info: 'Version of the member.',
   certificate_expiry_timestamp_seconds:
-    'When the certificate ends, Unix time; less time() and divided by 86400 it is the days that are left.',
+    'When the certificate expires, Unix time; less time() and divided by 86400 it is the days that are left.',
 };
 
 /** The values to publish. Undefined means unknown. */

@@ -22,7 +22,7 @@ export function commonNameIn(name: string | undefined): string | undefined {
   return field?.replace(/\\(.)/g, '$1'); // Node puts a backslash before characters such as " and ,
 }
 
-/** A distinguished name in one line: `CN=etcd authority, O=Example`. */
+/** A distinguished name in one line: `CN=etcd CA, O=Example`. */
 export function nameInLine(name: string | undefined): string {
   return name === undefined || name === '' ? 'without a name' : name.replaceAll('\n', ', ');
 }
@@ -30,7 +30,7 @@ export function nameInLine(name: string | undefined): string {
 /** The common name, or else the whole name. */
 export const shortName = (name: string | undefined): string => commonNameIn(name) ?? nameInLine(name);
 
-/** True when `issuer` has signed it. `checkIssued` also requires an authority, which may be the mistake. */
+/** True when `issuer` has signed it. `checkIssued` also requires a CA, which may be the mistake. */
 export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
   return certificate.issuer === issuer.subject && certificate.verify(issuer.publicKey);
 }

@@ -12,7 +12,7 @@ interface Shown {
   readonly caFile: string | undefined;
 }
 
-/** One certificate of the chain from the member's own to an authority, and its name in a message. */
+/** One certificate of the chain from the member's own to a CA, and its name in a message. */
 interface Link {
   readonly certificate: X509Certificate;
   readonly called: string;
@@ -30,7 +30,7 @@ function chainOf({ sent, authorities, caFile }: Shown): Link[] {
     const certificate = next;
     const isTrusted = authorities.some(({ raw }) => raw.equals(certificate.raw));
     const called = isTrusted
-      ? `the authority ${nameOf(certificate.subject)} in ca_cert "${caFile ?? ''}"`
+      ? `the CA ${nameOf(certificate.subject)} in ca_cert "${caFile ?? ''}"`
       : `the intermediate certificate ${nameOf(certificate.subject)} that the member sends`;
     chain.push(
       chain.length === 0
@@ -43,10 +43,9 @@ function chainOf({ sent, authorities, caFile }: Shown): Link[] {
   return chain;
 }
 
-/** Names the authority that is missing at the top of the chain. */
-function unknownAuthority(top: Link | undefined, { authorities, caFile }: Shown): Diagnostic {
-  const notThere =
-    caFile === undefined ? "not one of the system's authorities" : `not in ca_cert "${caFile}"`;
+/** Names the CA that is missing at the top of the chain. */
+function unknownCa(top: Link | undefined, { authorities, caFile }: Shown): Diagnostic {
+  const notThere = caFile === undefined ? "not one of the system's CAs" : `not in ca_cert "${caFile}"`;
   const refuse = (found: string, missing: string, otherwise = ''): Diagnostic => ({
     id: 'tls-authority',
     message: `the member's certificate ${found}`,
@@ -55,18 +54,18 @@ function unknownAuthority(top: Link | undefined, { authorities, caFile }: Shown)
       otherwise,
   });
   if (top === undefined)
-    return refuse('is signed by an unknown authority', 'the certificate of the authority that signed it');
+    return refuse('is signed by an unknown CA', 'the certificate of the CA that signed it');
   const { certificate, role } = top;
   if (role === 'server' && isSelfSigned(certificate))
     return refuse(`${nameOf(certificate.subject)} is self-signed, and is ${notThere}`, 'that certificate');
   const issuer = nameOf(certificate.issuer);
   if (authorities.some(({ subject }) => subject === certificate.issuer))
     return refuse(
-      `leads to an authority ${issuer} with another key than the authority of that name in ca_cert "${caFile ?? ''}"`,
-      'the current certificate of that authority',
+      `leads to a CA ${issuer} with another key than the CA of that name in ca_cert "${caFile ?? ''}"`,
+      'the current certificate of that CA',
     );
   return isSelfSigned(certificate)
-    ? refuse(`leads to the authority ${issuer}, which is ${notThere}`, `the certificate of ${issuer}`)
+    ? refuse(`leads to the CA ${issuer}, which is ${notThere}`, `the certificate of ${issuer}`)
     : refuse(
         `leads to ${issuer}, which is ${notThere}, and which the member does not send`,
         `the certificate of ${issuer}`,
@@ -81,21 +80,20 @@ function unknownAuthority(top: Link | undefined, { authorities, caFile }: Shown)
 export function explainDistrust(text: string, shown: Shown): Diagnostic {
   const chain = chainOf(shown);
   if (/self.signed|unable to (get|verify)|signature failure/.test(text))
-    return unknownAuthority(chain.at(-1), shown);
+    return unknownCa(chain.at(-1), shown);
   if (/subtree violation|name constraint/.test(text)) {
     const names = shown.sent[0]?.subjectAltName?.replaceAll('IP Address:', 'IP:') ?? 'none';
     return {
       id: 'tls-constraints',
-      message: `an authority of the member's certificate may not issue it for its names (${names}): its nameConstraints exclude them`,
-      remedy: 'issue the certificate for permitted names, or from another authority',
+      message: `a CA of the member's certificate may not issue it for its names (${names}): its nameConstraints exclude them`,
+      remedy: 'issue the certificate for permitted names, or from another CA',
     };
   }
   if (/path length/.test(text))
     return {
       id: 'tls-usage',
-      message:
-        "an authority of the member's certificate has a pathlen that allows fewer intermediate certificates",
-      remedy: 'issue the certificate from a higher authority, or raise that pathlen',
+      message: "a CA of the member's certificate has a pathlen that allows fewer intermediate certificates",
+      remedy: 'issue the certificate from a higher CA, or raise that pathlen',
     };
   for (const { certificate, called, role } of chain) {
     const fault = faultOf(certificate, role, called);

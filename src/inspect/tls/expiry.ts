@@ -23,7 +23,7 @@ export interface CertificateExpiry {
 export async function certificatesOf({ caFile, certFile }: TlsConfig): Promise<CertificateExpiry[]> {
   return [
     ...(caFile === undefined ? [] : await inFile('ca_cert', caFile)),
-    // Only the first certificate is the client's own. Intermediate authorities follow it.
+    // Only the first certificate is the client's own. Intermediate CAs follow it.
     ...(certFile === undefined ? [] : (await inFile('cert', certFile)).slice(0, 1)),
   ];
 }

@@ -31,7 +31,7 @@ function remedyFor(label: string, path: string): string {
   if (label === 'TRUSTED CERTIFICATE') return converted('openssl storeutl -certs -out OUT IN', path);
   if (/^(PKCS|CMS)/.test(label)) return converted('openssl pkcs7 -in IN -print_certs -out OUT', path);
   return label.endsWith('REQUEST')
-    ? 'it is a request: use the certificate that the authority issued for it'
+    ? 'it is a request: use the certificate that the CA issued for it'
     : 'remove that block, or label it CERTIFICATE if it is one';
 }
 

@@ -16,7 +16,7 @@ function refusedOwn(
   if (certFile === undefined)
     return {
       id: 'tls-wants-cert',
-      message: 'the member wants a client certificate',
+      message: 'the member requires a client certificate',
       remedy: 'set cert and key',
     };
   const refused = `the member refused the client certificate (${alert})`;
@@ -33,7 +33,7 @@ function refusedOwn(
   return {
     id: 'tls-refused-cert',
     message: `${refused}, signed by ${quote(nameInLine(ownChain[0]?.issuer))}`,
-    remedy: `replace cert "${certFile}" with one that an authority in the member's --trusted-ca-file has signed, followed by its intermediate certificates; etcd's log has the reason`,
+    remedy: `replace cert "${certFile}" with one that a CA in the member's --trusted-ca-file has signed, followed by its intermediate certificates; etcd's log has the reason`,
   };
 }
 

@@ -66,7 +66,7 @@ function passwordIn(path: string): Promise<Buffer> {
 }
 
 /**
- * Reads the certificates, keys and authorities of the configuration.
+ * Reads the certificates, keys and CAs of the configuration.
  * @throws {DiagnosticError} for the first file that cannot be used
  */
 export async function loadTls(tls: TlsConfig): Promise<LoadedTls> {

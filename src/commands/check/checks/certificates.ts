@@ -36,8 +36,7 @@ export function* checkTlsFiles({ config, tlsFiles, wallNowMs }: Facts): Findings
   }
   const { caFile = '', certFile = '' } = config.tls;
   const { authorities, ownChain } = tlsFiles;
-  if (authorities === undefined)
-    yield note('tls-system', "members are verified by the system's own authorities");
+  if (authorities === undefined) yield note('tls-system', "members are verified by the system's own CAs");
   for (const { certificate, line } of authorities?.certificates ?? []) {
     const what = `ca_cert ${nameInLine(certificate.subject)}`;
     const remedy = `put its replacement into "${caFile}", and remove it from line ${line} when no member needs it`;
@@ -49,7 +48,7 @@ export function* checkTlsFiles({ config, tlsFiles, wallNowMs }: Facts): Findings
   for (const line of authorities?.revocationLines ?? [])
     yield warning(
       'tls-crl',
-      `ca_cert "${caFile}" line ${line} begins a list of revoked certificates, which the helper ignores`,
+      `ca_cert "${caFile}" line ${line} begins a certificate revocation list (CRL), which the helper ignores`,
       'remove it from that file',
     );
   const own = ownChain[0]?.certificate;

@@ -39,7 +39,7 @@ export function* checkClusterId(facts: Facts): Findings {
   else if (ids.includes(STANDALONE_ID))
     yield ok(
       'cluster-ok',
-      `ID ${text}; every etcd that was started alone has this ID, so --cluster-id does not tell them apart`,
+      `ID ${text}; every standalone etcd with default options has this ID, so --cluster-id does not tell them apart`,
     );
   else
     yield ok(
@@ -140,5 +140,5 @@ function faultTolerance(voters: number, down: number): Finding {
       : `${voters} voting member${voters === 1 ? '' : 's'}`;
   const message = `${who}: ${spare < 0 ? 'too few to serve the lock' : `the lock survives the loss of ${spare}`}`;
   if (spare > 0) return ok('members-ok', message);
-  return warning('members-few', message, down > 0 ? 'mend the other members' : 'run etcd with 3 members');
+  return warning('members-few', message, down > 0 ? 'fix the other members' : 'run etcd with 3 members');
 }

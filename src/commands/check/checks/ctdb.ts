@@ -51,7 +51,7 @@ export function* checkLeader(facts: Facts): Findings {
   if (leaderWhileFree?.kind === 'leader')
     yield problem(
       'ctdb-rival',
-      `CTDB's leader is node ${leaderWhileFree.pnn}, and nobody holds the lock of this node: that one uses another lock`,
+      `CTDB's leader is node ${leaderWhileFree.pnn}, and nobody holds the lock of this node: that one uses another lock (split brain)`,
       'set hosts, lock_prefix and locks_dir to the same on all nodes',
     );
   if (leaderWhileFree?.kind === 'none')

@@ -82,7 +82,7 @@ function* authentication({ endpoint, token, authenticationMs }: Probe, username:
   if (authenticationMs > SLOW_AUTHENTICATION_MS)
     yield warning(
       'login-slow',
-      `a login takes ${formatLatency(authenticationMs)} of the 3.7 s in which the helper must answer`,
+      `authentication takes ${formatLatency(authenticationMs)} of the 3.7 s in which the helper must answer`,
       'lower --bcrypt-cost of etcd, then set the password again',
       endpoint,
     );
@@ -91,7 +91,7 @@ function* authentication({ endpoint, token, authenticationMs }: Probe, username:
     ttlMs === undefined
       ? '5 min after its last use, unless --auth-token-ttl sets another time'
       : `after ${formatDuration(ttlMs)}`;
-  const message = `logged in as "${username}"; the login ends ${when}`;
+  const message = `authenticated as "${username}"; the token expires ${when}`;
   yield ttlMs === undefined || ttlMs >= SHORT_TOKEN_MS
     ? ok('login-ok', message, endpoint)
     : warning('login-short', message, 'set a longer ttl in --auth-token of etcd', endpoint);
@@ -111,7 +111,7 @@ function* clockSkew({ endpoint, clockSkewMs = 0 }: Probe): Findings {
 /** If the directory can be read without authentication, it can be written without it too. */
 export function* checkAnonymousAccess({ config, view }: Facts): Findings {
   if (view && config && config.login === undefined && config.tls.certFile === undefined)
-    yield note('login-none', 'etcd asks for no login: anyone who reaches it can take the lock away');
+    yield note('login-none', 'etcd requires no authentication: anyone who reaches it can take the lock away');
 }
 
 /**

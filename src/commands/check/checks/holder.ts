@@ -29,7 +29,7 @@ export function* checkHolder({ config, view }: Facts): Findings {
       yield problem(
         'holder-foreign',
         `the lock is ${holds ? 'held' : 'wanted'} by ${describeContender(contender)}: while that has it, no node can lead`,
-        `end that program${holds ? ', or run ctdb_etcd_lock release' : ''}`,
+        `stop that program${holds ? ', or run ctdb_etcd_lock release' : ''}`,
       );
   }
 }

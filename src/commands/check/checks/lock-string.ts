@@ -56,7 +56,7 @@ function wantedLockString(facts: Facts, { lockString }: CtdbFacts): string | und
 }
 
 function howToSet(wanted: string | undefined, { conf: { text, option, lock } }: CtdbFacts): string {
-  if (wanted === undefined) return `mend the problems above, and check prints the line for ${option}`;
+  if (wanted === undefined) return `fix the problems above, and check prints the line for ${option}`;
   // Pacemaker's resource agent writes the file anew at each start.
   if (/^# CTDB-RA:/m.test(text))
     return `set the parameter ctdb_recovery_lock of Pacemaker's CTDB resource to ${wanted}`;

@@ -51,7 +51,7 @@ export function* checkSameStore({ dryRun }: Facts): Findings {
   for (const { endpoint } of strangers)
     yield problem(
       'store-another',
-      `does not know a lease that ${known.join(' and ')} has just granted: it is another store, so two nodes could both take the lock`,
+      `does not know a lease that ${known.join(' and ')} has just granted: it is another store, so two nodes could both take the lock (split brain)`,
       'list in hosts only the members that one etcdctl member list shows',
       endpoint,
     );
