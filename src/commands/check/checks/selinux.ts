@@ -16,7 +16,7 @@ export function* checkSelinux({ selinux }: Facts): Findings {
     );
   if (denial === undefined) return;
   const remedy = isModuleLoaded
-    ? `if the policy module was loaded before that, report it with the output of ausearch -m AVC -c ${POLICY_MODULE}`
+    ? 'if it names a file, run restorecon on it. If not, and the policy module was loaded at that time, report the output of ausearch -m AVC -su ctdbd_t'
     : `load the policy module ${POLICY_MODULE}`;
   yield warning('selinux-denied', `SELinux refused the helper today: ${denial}`, remedy);
 }
