@@ -134,7 +134,8 @@ export const KEY_TEXTS: Readonly<Record<KeyName, KeyText>> = {
     example: '/etc/ctdb/etcd-password',
   },
   read_timeout: {
-    meaning: 'Shorten the timeout of a call, normally 1.5 s. 0 leaves it unchanged',
+    meaning:
+      'Shorten the timeout of a call, which is 1.5 s and grows with lock_ttl for renewals. 0 leaves it unchanged',
     type: 'number',
     unit: 's',
     example: '1',

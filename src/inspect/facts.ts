@@ -51,6 +51,7 @@ export interface Facts extends ConfigFacts, HolderFacts {
   /** Whether the other nodes reach the same etcd. */
   sharing?: Awaited<ReturnType<typeof isShared>>;
   ctdb?: CtdbFacts;
+  overriddenBase?: System['overriddenBase'];
   selinux?: SelinuxFacts | undefined;
 }
 
@@ -82,6 +83,7 @@ export async function gatherFacts(
       });
   }
   options.onStep?.('node');
+  facts.overriddenBase = system.overriddenBase;
   facts.ctdb = await inspectCtdb(conf, facts, system);
   facts.selinux = await inspectSelinux(run);
 }

@@ -5,13 +5,12 @@
  */
 import type { Clock } from '../base/clock.ts';
 import type { RunCommand } from '../base/command.ts';
-import type { Environment } from '../ctdb/paths.ts';
+import type { Installation } from '../ctdb/installation.ts';
 import type { LocalHost } from '../lock/local-host.ts';
 
 /** The machine that is inspected. `main.ts` passes the real one, tests pass another. */
-export interface System {
+export interface System extends Installation {
   readonly clock: Clock;
   readonly host: LocalHost;
   readonly run: RunCommand;
-  readonly env: Environment;
 }

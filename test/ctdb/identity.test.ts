@@ -19,13 +19,13 @@ void describe('the identity in the lock string of CTDB 4.17', () => {
   });
 
   for (const [what, other] of [
-    ['name', (id) => `--name OTHER --cluster-id ${id}`],
-    ['cluster', () => '--name FSCLUSTER --cluster-id deadbeef'],
+    ['directory', (id) => `--directory /_locks/other/FSCLUSTER --cluster-id ${id}`],
+    ['cluster', () => '--directory /_locks/_ctdb/FSCLUSTER --cluster-id deadbeef'],
   ]) {
     void it(`with another ${what} on one node shuts that node down, and the others go on`, async () => {
       await using etcd = await startEtcd();
       const id = await etcd.clusterId();
-      const right = `!${HELPER} --name FSCLUSTER --cluster-id ${id}`;
+      const right = `!${HELPER} --directory /_locks/_ctdb/FSCLUSTER --cluster-id ${id}`;
       const wrong = `!${HELPER} ${other(id)}`;
       await using ctdb = await CtdbCluster.boot({ etcd, lockStringOf: (pnn) => (pnn === 2 ? wrong : right) });
       const [first, second, third] = [ctdb.node(0), ctdb.node(1), ctdb.node(2)];

@@ -25,7 +25,7 @@ async function check(node, configFile) {
     if (verdict === 'problem' || verdict === 'warning') assert.ok(remedy !== null, `no remedy for: ${text}`);
     assert.doesNotMatch(remedy ?? '', /ctdb_etcd_lock check/, `it sends to itself: ${text}`);
     // A line for ctdb.conf says which lock it is, or is not there.
-    assert.doesNotMatch(`${text} ${remedy}`, / lock = !(?!\S+ --name \S+ --cluster-id [0-9a-f]+)/);
+    assert.doesNotMatch(`${text} ${remedy}`, / lock = !(?!\S+ --directory \S+ --cluster-id [0-9a-f]+)/);
   }
   return json;
 }
@@ -144,7 +144,7 @@ void describe('a cluster without logins', () => {
   test('a leader of CTDB that holds another lock is a problem, and a holder with another lock_ttl a warning', async () => {
     await using bench = await LockBench.make(cluster, { lock_ttl: 20 });
     const node = await CheckedNode.make({ ...ON(cluster), netbios_name: bench.name });
-    const line = `!${HELPER} --name ${bench.name} --cluster-id ${await cluster.clusterId()}`;
+    const line = `!${HELPER} --directory /_locks/_ctdb/${bench.name} --cluster-id ${await cluster.clusterId()}`;
     await node.write('ctdb.conf', `[cluster]\n cluster lock = ${line}\n`);
     node.programs.ctdb = (args) => (args.includes('getreclock') ? `${line}\n` : '0\n');
     assert.deepEqual(verdictsOf(await check(node), 'ctdb-rival'), ['problem']);
@@ -171,7 +171,10 @@ void describe('a cluster without logins', () => {
     );
     assert.deepEqual(verdictsOf(await check(node), 'ctdb-ok'), ['ok']);
     await node.write('ctdb.conf', '# CTDB-RA: Auto-generated\n[cluster]\n recovery lock = /lock\n');
-    assert.match(withId(await check(node), 'ctdb-other')[0].remedy, / ctdb_recovery_lock .* --name CHECK /);
+    assert.match(
+      withId(await check(node), 'ctdb-other')[0].remedy,
+      / ctdb_recovery_lock .* --directory \S+CHECK /,
+    );
   });
 
   test('a lock without a name where smb.conf has the registry, for which testparm waits, is a warning', async () => {

@@ -66,7 +66,7 @@ void describe('a new administrator', () => {
     const [, line = ''] = /(cluster lock = .*)$/.exec(unset.remedy) ?? [];
     assert.match(
       line,
-      /^cluster lock = !\/usr\/libexec\/ctdb\/ctdb_etcd_lock --name FILES --cluster-id [0-9a-f]+$/,
+      /^cluster lock = !\/usr\/libexec\/ctdb\/ctdb_etcd_lock --directory \/_locks\/_ctdb\/FILES --cluster-id [0-9a-f]+$/,
     );
     await site.onNode(node, `sed -i 's|# no cluster lock yet|${line}|' /etc/ctdb/ctdb.conf`);
 
@@ -102,7 +102,7 @@ void describe('a new administrator', () => {
     const denial =
       'type=AVC msg=audit(1.2:3): avc:  denied  { name_connect } for  pid=1 comm="ctdb_etcd_lock" dest=2379';
     script('semodule', 'cat /run/modules');
-    script('ausearch', `echo '${denial}'; [ -e /run/denied ]`);
+    script('ausearch', `[ -e /run/denied ] && echo '${denial}'`);
     writeFileSync(join(path, 'sys/fs/selinux/enforce'), '1');
     await site.onNode(node, 'echo abrt >/run/modules; touch /run/denied');
     const findings = await check();

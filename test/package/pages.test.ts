@@ -155,7 +155,7 @@ void describe('the pages about etcd and migration', () => {
     assert.equal((await status()).state, 1, 'the lock in etcd is free until then');
 
     const ours = await lineOfCheck();
-    assert.ok(ours.startsWith(`!${HELPER} --name FILES --cluster-id `), ours);
+    assert.ok(ours.startsWith(`!${HELPER} --directory /_locks/_ctdb/FILES --cluster-id `), ours);
     await inOneStop(async () => {
       await setLock(ours);
       await assertChecked([]);

@@ -2,7 +2,7 @@ import { parseLockString } from '../../src/ctdb/lock-string.ts';
 import { configWith } from './transport.ts';
 
 export const HELPER = '/usr/libexec/ctdb/ctdb_etcd_lock';
-export const LOCK_STRING = `!${HELPER} --name FILES --cluster-id abc`;
+export const LOCK_STRING = `!${HELPER} --directory /_locks/_ctdb/FILES --cluster-id abc`;
 
 /** Puts a lock string into ctdb.conf, and into the running ctdbd. */
 export function setLockString({ ctdb }, lock, text = `[cluster]\ncluster lock = ${lock}\n`) {

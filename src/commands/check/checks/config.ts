@@ -68,11 +68,11 @@ export function* checkName({ config, name, directory, nameFailure, sambaName, ho
     yield warning(
       'name-own',
       `the lock has the name of this host, ${name}`,
-      'set netbios_name to one name for all nodes, and add --name to the line cluster lock',
+      'set netbios_name to one name for all nodes, and add --directory to the lock string',
     );
   if (sambaName === undefined || sambaName === name) return;
   yield isInLockString
-    ? note('name-differs', `--name in the lock string is "${name}", and testparm prints "${sambaName}"`)
+    ? note('name-differs', `the name in the lock string is "${name}", and testparm prints "${sambaName}"`)
     : note(
         'name-samba',
         `netbios_name is "${name}" and testparm prints "${sambaName}": set the same netbios_name on every node`,
@@ -84,6 +84,6 @@ export function* checkRegistry({ smbConfWithRegistry: path }: Facts): Findings {
   yield warning(
     'name-registry',
     `"${path}" includes the registry, which testparm reads through CTDB, and CTDB waits for this lock`,
-    `set netbios_name, or --name in the lock string of ${PROGRAM}`,
+    `set netbios_name, or --directory in the lock string of ${PROGRAM}`,
   );
 }

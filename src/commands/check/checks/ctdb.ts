@@ -19,7 +19,13 @@ export function* checkLeaderTimeout({ ctdb }: Facts): Findings {
 }
 
 /** ctdbd reads the lock string only when it starts. */
-export function* checkDaemon({ ctdb }: Facts): Findings {
+export function* checkDaemon({ ctdb, overriddenBase }: Facts): Findings {
+  if (overriddenBase !== undefined)
+    yield warning(
+      'ctdb-base',
+      `ctdbd runs with CTDB_BASE=${overriddenBase}, so its helper does not read the files that were checked`,
+      'unset CTDB_BASE in this shell',
+    );
   if (ctdb?.daemon === undefined) return;
   const { conf, daemon } = ctdb;
   if (daemon.state === 'hung')
@@ -69,6 +75,6 @@ export function* checkLeader(facts: Facts): Findings {
     yield problem(
       'ctdb-rival',
       `CTDB here has no leader, and the lock is held by ${describeContender(holder)}: ctdbd hangs there, the nodes do not reach each other, or another cluster uses the same name`,
-      'check CTDB there and the network between the nodes; give only another cluster a lock of its own with --name',
+      'check CTDB there and the network between the nodes; give only another cluster a lock of its own with --directory',
     );
 }

@@ -3,9 +3,11 @@ import { type Diagnostic, diagnosticText } from '../../../base/diagnostic.ts';
 import { nearest } from '../../../base/nearest.ts';
 import { PROGRAM } from '../../../cli/table.ts';
 import type { Identity } from '../../../config/config.ts';
+import { KEYS } from '../../../config/keys.ts';
 import { formatLockString } from '../../../ctdb/lock-string.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
+import { lockDirectory } from '../../../lock/lock-key.ts';
 import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
 import { clusterIdsOf } from './cluster.ts';
 import { isNodeLocal } from './store.ts';
@@ -36,7 +38,12 @@ export function* checkLockString(facts: Facts): Findings {
     const found = [...program(lockString.program, ctdb), ...otherConfig(facts, ctdb)];
     yield* found;
     if (found.every(({ verdict }) => verdict === 'note'))
-      yield identity(lockString.choice.given, ctdb, remedy);
+      yield* identity(
+        lockString.choice.given,
+        facts,
+        ctdb,
+        wanted === undefined ? remedy : `with CTDB stopped on all nodes, ${remedy}`,
+      );
   }
 }
 
@@ -48,9 +55,14 @@ function wantedLockString(facts: Facts, { lockString }: CtdbFacts): string | und
   const kept = lockString.kind === 'helper' ? lockString.choice : undefined;
   const ids = clusterIdsOf(facts);
   const clusterId = ids.length === 1 && !isNodeLocal(facts) ? ids[0] : kept?.given.clusterId;
-  if (facts.name === undefined || clusterId === undefined) return undefined;
+  if (facts.directory === undefined || clusterId === undefined) return undefined;
   return formatLockString(
-    { configFile: undefined, verbosity: 0, ...kept, given: { name: facts.name, clusterId } },
+    {
+      configFile: undefined,
+      verbosity: 0,
+      ...kept,
+      given: { directory: facts.directory, name: facts.name, clusterId },
+    },
     lockString.kind === 'helper' || lockString.kind === 'invalid' ? lockString.program : undefined,
   );
 }
@@ -164,13 +176,25 @@ function* otherConfig(
     );
 }
 
-function identity({ name, clusterId }: Identity, { conf }: CtdbFacts, remedy: string): Finding {
+function* identity(given: Identity, { directory }: Facts, { conf }: CtdbFacts, remedy: string): Findings {
   const helper = `"${conf.path}": ${conf.option} is this helper`;
-  const lacking = [...(name ? [] : ['--name']), ...(clusterId ? [] : ['--cluster-id'])];
-  if (lacking.length === 0) return ok('ctdb-ok', `${helper}, with --name and --cluster-id`);
-  return warning(
-    'ctdb-identity',
-    `${helper}, without ${lacking.join(' and ')}: CTDB cannot detect a node that takes another lock`,
-    remedy,
-  );
+  // Of two nodes with one --name and different directories, at least one lacks the default, and is warned.
+  const isNameEnough =
+    given.name !== undefined &&
+    directory === lockDirectory(KEYS.lock_prefix.standard, KEYS.locks_dir.standard, given.name);
+  const lacking = [
+    ...(given.directory !== undefined || isNameEnough ? [] : ['--directory']),
+    ...(given.clusterId ? [] : ['--cluster-id']),
+  ];
+  if (lacking.length > 0) {
+    const message = `${helper}, without ${lacking.join(' and ')}: CTDB cannot detect a node that takes another lock`;
+    yield warning('ctdb-identity', message, remedy);
+    return;
+  }
+  yield ok('ctdb-ok', `${helper}, with ${given.directory ? '--directory' : '--name'} and --cluster-id`);
+  if (given.directory === undefined)
+    yield {
+      ...note('ctdb-directory', 'CTDB does not compare lock_prefix and locks_dir between the nodes'),
+      remedy,
+    };
 }

@@ -150,7 +150,32 @@ const ROWS = [
   ['problem auth-permission', set({ view: undefined, viewFailure: DENIED })],
   ['problem etcd-full', set({ dryRun: { failure: failure('etcd-full') } })],
   ['warning election-differs', set({ 'dryRun.shortestLeases.0.ttlMs': 1_000 })],
-  ['warning lease-raised', set({ 'dryRun.shortestLeases.*.ttlMs': 15_000 })],
+  [
+    'warning election-slow, warning lease-raised',
+    set({ 'dryRun.shortestLeases.*.ttlMs': 15_000 }),
+    /lock_ttl = 29,/,
+  ],
+  // With --election-timeout 5000.
+  ['warning election-slow', set({ 'dryRun.shortestLeases.*.ttlMs': 8_000 }), /lock_ttl = 18,/],
+  [
+    '',
+    set({
+      'dryRun.shortestLeases.*.ttlMs': 8_000,
+      'config.ttlMs': 18_000,
+      'view.contenders.0.record.ttlMs': 18_000,
+    }),
+  ],
+  [
+    'warning election-slow',
+    set({
+      'dryRun.shortestLeases.*.ttlMs': 8_000,
+      'config.ttlMs': 18_000,
+      'view.contenders.0.record.ttlMs': 18_000,
+      'config.refreshMs': 9_000,
+      'view.contenders.0.record.refreshMs': 9_000,
+    }),
+    /remove refresh/,
+  ],
   ['warning renewal-slow', set({ 'dryRun.renewalsMs': [20, 1_000, 20] })],
   // Measured with 300 ms from the node to etcd and as much back: the helper then always answers 3.
   ['problem renewal-slow', set({ 'dryRun.renewalsMs': [1_200] })],
@@ -164,6 +189,13 @@ const ROWS = [
   ['problem ctdb-ignored', lock('', { 'ctdb.conf.text': '[cluster]\ncluster_lock = x' })],
   ['warning ctdb-identity', lock(`!${HELPER} -vv`), new RegExp(`${LOCK_STRING} -vv `)],
   ['warning ctdb-identity', lock(`!${HELPER} --name FILES`)],
+  ['note ctdb-directory', lock(`!${HELPER} --name FILES --cluster-id abc`), new RegExp(LOCK_STRING)],
+  [
+    'warning ctdb-identity',
+    lock(`!${HELPER} --name FILES --cluster-id abc`, { directory: '/_locks/other/FILES/' }),
+    /--directory \/_locks\/other\/FILES /,
+  ],
+  ['warning ctdb-base', set({ overriddenBase: '/usr/local/samba/etc/ctdb' })],
   ['problem ctdb-bang', lock(HELPER)],
   ['problem ctdb-quotes', lock(`"!${HELPER}"`)],
   ['problem ctdb-quotes', lock(`\u201c!${HELPER}\u201d`)],
