@@ -7,7 +7,6 @@ import { childrenOf, run, runChecked, spawnTied, temporaryDirectory } from '../s
 import { waitFor } from '../support/wait.ts';
 
 const ROOTS = join(import.meta.dirname, '../../.cache/systemd');
-const OWN_CGROUP = join('/sys/fs/cgroup', /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))[1]);
 const PATIENCE = { withinMs: 180_000, everyMs: 250 };
 
 const ip = (words) => runChecked('ip', words.split(' '));
@@ -19,13 +18,13 @@ export class Machine {
   #initPid;
 
   constructor(name, address, directory) {
-    Object.assign(this, { name, address, directory, root: join(directory, 'root') });
+    Object.assign(this, { name, address, directory, root: join('/run', basename(directory)) });
   }
 
   static async create(release, name, address) {
     const machine = new Machine(name, address, await temporaryDirectory(name));
     const { directory, root } = machine;
-    for (const part of ['root', 'upper', 'work']) mkdirSync(join(directory, part));
+    for (const path of [root, `${directory}/upper`, `${directory}/work`]) mkdirSync(path);
     const layers = `lowerdir=${ROOTS}/${release},upperdir=${directory}/upper,workdir=${directory}/work`;
     await runChecked('mount', ['-t', 'overlay', '-o', layers, 'overlay', root]);
     writeFileSync(join(root, 'etc/hostname'), `${name}\n`);
@@ -48,7 +47,7 @@ export class Machine {
 
   /** Resolves when systemd begins to start services. */
   async boot() {
-    const cgroup = join(OWN_CGROUP, basename(this.directory));
+    const cgroup = join(process.env.NODES_CGROUP, this.name);
     const logFile = join(this.directory, 'console');
     const log = openSync(logFile, 'a');
     const args = [this.name, this.root, cgroup];

@@ -16,8 +16,14 @@ if [ -z "${DEB-}" ]; then
 fi
 
 # Recent releases of systemd need cgroup v2, which a machine with both versions has in a subdirectory.
-exec unshare --net --mount --propagation private bash -ec '
+unified=$(findmnt --first-only --noheadings --types cgroup2 --output TARGET) || fail 'the tests with systemd need cgroup v2'
+cgroup=$(sed -n 's/^0:://p' /proc/self/cgroup)/ctdb-etcd-lock-$$
+mkdir "$unified$cgroup"
+trap 'find "$unified$cgroup" -type d -delete' EXIT
+
+# The PID namespace takes the nodes with it when the tests are interrupted.
+NODES_CGROUP=/sys/fs/cgroup$cgroup unshare --net --mount-proc --pid --kill-child bash -ec '
   mount -t tmpfs tmpfs /run
-  if [ -d /sys/fs/cgroup/unified ]; then mount --bind /sys/fs/cgroup/unified /sys/fs/cgroup; fi
+  mount --bind "$0" /sys/fs/cgroup
   ip link add hub up type bridge mcast_snooping 0
-  exec "$@"' bash node --test --test-concurrency=1 --test-reporter=spec "$@" test/systemd/*.test.ts
+  "$@"' "$unified" node --test "$@" test/systemd/*.test.ts
