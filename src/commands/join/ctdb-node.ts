@@ -88,16 +88,18 @@ export async function planCtdbNode(
     ),
   ];
 
-  // The mark follows the timing, so that an interrupted run is completed. A file about another etcd is not carried over.
+  // A file about another etcd is not carried over.
+  const kept = config?.includes(identity) === true || isRunning ? config : undefined;
   const settings = {
-    [MARK]: mark,
+    [MARK]: mark, // written after the timing, so that the next run completes an interrupted one
     hosts: membersOf(cluster).map(clientUrl).join(', '),
     ca_cert: FILES.ca,
     cert: FILES.client,
     netbios_name: cluster.name,
+    // No distribution has the latest etcd. With this, `check` names its bugs in a note, and monitoring starts green.
+    ...(kept === undefined && { accept_warnings: 'version-bug' }),
     ...profile?.config,
   };
-  const kept = config?.includes(identity) === true || (old.lock === lock && isRunning) ? config : undefined;
   await plan.addFile(configPath, withSettings(kept, settings, { separator: ' = ' }));
 
   const units = { ...DROP_IN_FILES, 'ctdb.service.d/wait-for-address.conf': addressDropIn(node) };
@@ -158,7 +160,7 @@ function readAsCtdbConf(content: Buffer, run: RunCommand): Promise<CtdbConf> {
     try {
       await writeFile(`${base}/ctdb.conf`, content);
       const runThere: RunCommand = (program, args, timeoutMs) =>
-        run('env', [`CTDB_BASE=${base}`, program, ...args], timeoutMs);
+        run('env', ['CTDB_ETCDIR=', `CTDB_BASE=${base}`, program, ...args], timeoutMs);
       return await readCtdbConf(runThere, { CTDB_BASE: base });
     } finally {
       await rm(base, { recursive: true });
