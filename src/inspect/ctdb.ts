@@ -1,4 +1,5 @@
-import { open, stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { open, realpath, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { asDiagnostic } from '../base/errors.ts';
@@ -11,8 +12,8 @@ import type { HolderFacts } from './holder.ts';
 import { nameLock } from './lock.ts';
 import type { System } from './system.ts';
 
-/** `self` is the file that runs now, and `copy` any other binary. */
-export type ProgramKind = 'missing' | 'notExecutable' | 'self' | 'script' | 'copy';
+/** `self` is the program that runs now, `copy` another binary or script form, and `script` a foreign script. */
+export type ProgramKind = 'missing' | 'notExecutable' | 'noBundle' | 'self' | 'script' | 'copy';
 
 /** CTDB on this node: how it is configured, and what it does now. */
 export interface CtdbFacts {
@@ -76,7 +77,13 @@ async function inspectProgram(path: string): Promise<ProgramKind> {
   if (theirs === undefined) return 'missing';
   if ((theirs.mode & 0o111) === 0 || !theirs.isFile()) return 'notExecutable';
   if (theirs.dev === ours?.dev && theirs.ino === ours.ino) return 'self';
-  return (await headOf(path).catch(() => '')).startsWith('#!') ? 'script' : 'copy';
+  const head = await headOf(path).catch(() => '');
+  if (!head.startsWith('#!')) return 'copy';
+  // The script form of this program is a launcher, written by build.mjs, that runs the bundle beside it.
+  if (!head.includes('"$here/program.cjs"')) return 'script';
+  const bundle = resolve(await realpath(path).catch(() => path), '../program.cjs');
+  if (bundle === process.argv[1]) return 'self';
+  return existsSync(bundle) ? 'copy' : 'noBundle';
 }
 
 /** The first kilobytes of a file. */

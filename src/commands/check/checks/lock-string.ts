@@ -148,6 +148,12 @@ function* program(path: string, { program: kind }: CtdbFacts): Findings {
     );
   if (kind === 'notExecutable')
     yield problem('ctdb-program', `"${path}" cannot be executed`, `run chmod 755 ${path}`);
+  if (kind === 'noBundle')
+    yield problem(
+      'ctdb-program',
+      `"${path}" has no program.cjs beside it`,
+      'install both files of the script form',
+    );
   if (kind === 'script')
     yield warning(
       'ctdb-script',
