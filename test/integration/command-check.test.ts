@@ -8,7 +8,7 @@ import { runAdmin, runOnTerminal } from '../support/admin-command.ts';
 import { Authority } from '../support/certificates.ts';
 import { CheckedNode, withId } from '../support/check-in-process.ts';
 import { ETCD_RELEASES, EtcdCluster, etcdProgram } from '../support/etcd-cluster.ts';
-import { LATEST_RELEASE, releaseThatTakes } from '../support/etcd-programs.ts';
+import { LATEST_RELEASE, needsEtcdOption, releaseThatTakes } from '../support/etcd-programs.ts';
 import { GUIDE_IDS } from '../support/failure-guide.ts';
 import { addLogins, ROOT } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
@@ -45,7 +45,7 @@ for (const release of ETCD_RELEASES) {
   });
 }
 
-void describe('a cluster without logins', () => {
+void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => {
   const args = ['--enable-v2=true', '--quota-backend-bytes=1048576'];
   const cluster = EtcdCluster.forSuite({ release: releaseThatTakes('--enable-v2'), members: 3, args });
 
@@ -73,17 +73,21 @@ void describe('a cluster without logins', () => {
     assert.equal(holder.stderr, '');
   });
 
-  test('a user who can read the configuration can run check', async () => {
-    const node = await CheckedNode.make(ON(cluster));
-    await Promise.all([chmod(node.base, 0o755), chmod(join(node.base, 'etcd'), 0o644)]);
-    const asNobody = ['--reuid=65534', '--regid=65534', '--clear-groups', helperProgram(), 'check'];
-    const env = { PATH: '/usr/bin:/bin', CTDB_BASE: node.base };
-    assert.equal((await run('setpriv', asNobody, { env })).status, 1); // the bugs of this old release
-    await chmod(join(node.base, 'etcd'), 0o600);
-    const refused = await run('setpriv', asNobody, { env });
-    assert.equal(refused.status, 2);
-    assert.match(refused.stdout, /^problem {2}config .*\[conf-permission\]$/m);
-  });
+  test(
+    'a user who can read the configuration can run check',
+    { skip: process.getuid() !== 0 && 'needs root' },
+    async () => {
+      const node = await CheckedNode.make(ON(cluster));
+      await Promise.all([chmod(node.base, 0o755), chmod(join(node.base, 'etcd'), 0o644)]);
+      const asNobody = ['--reuid=65534', '--regid=65534', '--clear-groups', helperProgram(), 'check'];
+      const env = { PATH: '/usr/bin:/bin', CTDB_BASE: node.base };
+      assert.equal((await run('setpriv', asNobody, { env })).status, 1); // the bugs of this old release
+      await chmod(join(node.base, 'etcd'), 0o600);
+      const refused = await run('setpriv', asNobody, { env });
+      assert.equal(refused.status, 2);
+      assert.match(refused.stdout, /^problem {2}config .*\[conf-permission\]$/m);
+    },
+  );
 
   test('one dead member of three is a warning, two are a problem', async () => {
     const node = await CheckedNode.make(ON(cluster));

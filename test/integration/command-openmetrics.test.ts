@@ -9,7 +9,13 @@ import { runAdmin } from '../support/admin-command.ts';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
-import { ALERTS, prometheusProgram, promtool, readOpenMetrics } from '../support/monitoring.ts';
+import {
+  ALERTS,
+  NEEDS_PROMETHEUS,
+  prometheusProgram,
+  promtool,
+  readOpenMetrics,
+} from '../support/monitoring.ts';
 import { freePort } from '../support/ports.ts';
 import { spawnTied, temporaryDirectory } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
@@ -37,7 +43,7 @@ function valueOf({ families }, name, labels = {}) {
   return found[0]?.value;
 }
 
-void describe('status --openmetrics, on three members with TLS', () => {
+void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEUS, () => {
   let settings;
   const endsAtS = Date.now() / 1_000 + 5 * 86_400;
   const cluster = EtcdCluster.forSuite(async () => {
@@ -175,27 +181,31 @@ void describe('status --openmetrics, on three members with TLS', () => {
   });
 });
 
-test('status --openmetrics without any member that answers, or any configuration, still prints a whole text', async () => {
-  await using cluster = await EtcdCluster.start();
-  await using bench = await LockBench.make(cluster);
-  await bench.configure({ hosts: '127.0.0.1:1' });
-  const silent = await metrics(bench);
-  assert.equal(silent.status, 2);
-  assert.match(
-    silent.stderr,
-    /^Cannot find the holder of the lock: etcd at 127\.0\.0\.1:1: connection refused/,
-  );
-  assert.equal(valueOf(silent, 'up'), 0);
-  assert.equal(valueOf(silent, 'held'), undefined);
-  assert.equal(valueOf(silent, 'member_reachable', { endpoint: '127.0.0.1:1' }), 0);
-  await bench.configure({ lock_ttl: 'soon' });
-  const refused = await metrics(bench);
-  assert.equal(refused.status, 2);
-  assert.equal(valueOf(refused, 'up'), 0);
-  assert.match(refused.stderr, /^Cannot read config .*: lock_ttl is "soon", .* \[conf-refused\]\n$/);
-});
+test(
+  'status --openmetrics without any member that answers, or any configuration, still prints a whole text',
+  NEEDS_PROMETHEUS,
+  async () => {
+    await using cluster = await EtcdCluster.start();
+    await using bench = await LockBench.make(cluster);
+    await bench.configure({ hosts: '127.0.0.1:1' });
+    const silent = await metrics(bench);
+    assert.equal(silent.status, 2);
+    assert.match(
+      silent.stderr,
+      /^Cannot find the holder of the lock: etcd at 127\.0\.0\.1:1: connection refused/,
+    );
+    assert.equal(valueOf(silent, 'up'), 0);
+    assert.equal(valueOf(silent, 'held'), undefined);
+    assert.equal(valueOf(silent, 'member_reachable', { endpoint: '127.0.0.1:1' }), 0);
+    await bench.configure({ lock_ttl: 'soon' });
+    const refused = await metrics(bench);
+    assert.equal(refused.status, 2);
+    assert.equal(valueOf(refused, 'up'), 0);
+    assert.match(refused.stderr, /^Cannot read config .*: lock_ttl is "soon", .* \[conf-refused\]\n$/);
+  },
+);
 
-void describe('the alerts', () => {
+void describe('the alerts', NEEDS_PROMETHEUS, () => {
   test('are rules, about metrics that there are', async () => {
     const { status, stdout, stderr } = await promtool(['check', 'rules', ALERTS]);
     assert.equal(status, 0, stdout + stderr);

@@ -123,21 +123,28 @@ void describe('check --plugin, on three members', () => {
     assert.match(said.text, /lock_ttl is "so\/on"/);
   });
 
-  test('is UNKNOWN for a user who may not read the configuration, or a file that it names', async () => {
-    await using bench = await LockBench.make(cluster);
-    const secret = join(bench.base, 'secret');
-    await writeFile(secret, 'sambapw', { mode: 0o600 });
-    await bench.configure({ hosts: cluster.hosts, username: 'samba', password_file: secret });
-    await chmod(bench.base, 0o755);
-    const asNobody = '--reuid=65534 --regid=65534 --clear-groups'.split(' ');
-    const command = [...asNobody, helperProgram(), 'check', '--plugin'];
-    for (const mode of [0o600, 0o644]) {
-      await chmod(bench.configFile, mode);
-      const { status, stdout } = await run('setpriv', command, { env: { ...bench.environment } });
-      assert.match(stdout, /^CTDB LOCK UNKNOWN - .*permission denied.*; run as root; .*\[conf-permission\]/);
-      assert.equal(status, 3);
-    }
-  });
+  test(
+    'is UNKNOWN for a user who may not read the configuration, or a file that it names',
+    { skip: process.getuid() !== 0 && 'needs root' },
+    async () => {
+      await using bench = await LockBench.make(cluster);
+      const secret = join(bench.base, 'secret');
+      await writeFile(secret, 'sambapw', { mode: 0o600 });
+      await bench.configure({ hosts: cluster.hosts, username: 'samba', password_file: secret });
+      await chmod(bench.base, 0o755);
+      const asNobody = '--reuid=65534 --regid=65534 --clear-groups'.split(' ');
+      const command = [...asNobody, helperProgram(), 'check', '--plugin'];
+      for (const mode of [0o600, 0o644]) {
+        await chmod(bench.configFile, mode);
+        const { status, stdout } = await run('setpriv', command, { env: { ...bench.environment } });
+        assert.match(
+          stdout,
+          /^CTDB LOCK UNKNOWN - .*permission denied.*; run as root; .*\[conf-permission\]/,
+        );
+        assert.equal(status, 3);
+      }
+    },
+  );
 
   test('is UNKNOWN for a mistake on its command line, on standard output, where Icinga looks', async () => {
     await using bench = await LockBench.make(cluster);

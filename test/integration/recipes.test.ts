@@ -27,7 +27,7 @@ function here(text, cluster) {
 }
 
 function shell(script) {
-  const path = `${dirname(etcdProgram('3.5-forky', 'etcdctl'))}:${process.env['PATH'] ?? ''}`;
+  const path = `${dirname(etcdProgram(LATEST_RELEASE, 'etcdctl'))}:${process.env['PATH'] ?? ''}`;
   return runChecked('bash', ['-euo', 'pipefail', '-c', script], {
     cwd: directory,
     env: { ...process.env, PATH: path },
