@@ -16,7 +16,9 @@ export function fetchForeignRuntime(): void {
   const work = join(ROOT, 'vendor/unfinished');
   rmSync(work, { recursive: true, force: true });
   mkdirSync(work, { recursive: true });
-  const packed = run('npm', ['pack', '--json', `${NAME}@${version}`], { cwd: work });
+  // The system's npm runs on our newer Node.js here, which would warn of its deprecated calls.
+  const env = { NODE_NO_WARNINGS: '1' };
+  const packed = run('npm', ['pack', '--json', `${NAME}@${version}`], { cwd: work, env });
   const [{ filename, integrity: found }] = JSON.parse(packed) as [{ filename: string; integrity: string }];
   if (found !== integrity) throw new Error(`${filename} has ${found}, want ${integrity} (package-lock.json)`);
   run('tar', ['-xzf', filename, 'package/LICENSE', 'package/package.json', 'package/bin/node'], {
