@@ -4,6 +4,7 @@ import type { Log } from '../base/log.ts';
 import { ANSWER, type AnswerPipe } from '../lock/answer-pipe.ts';
 
 const SHELL = '/bin/sh';
+const EXEC_TRIES = 3;
 
 // What keeps a thread of the runtime busy: a look-up, a call of a file.
 const BUSY_THREADS = ['GetAddrInfoReqWrap', 'FSReqCallback', 'FSReqPromise'];
@@ -17,9 +18,15 @@ export function endProcess(self: NodeJS.Process, status: number): never {
   const isBusy = self.getActiveResourcesInfo().some((resource) => BUSY_THREADS.includes(resource));
   if (isBusy && existsSync(SHELL)) {
     self.emit('exit', status);
-    // Stdout is closed by now. The new program needs three open descriptors.
-    while (openSync('/dev/null', constants.O_RDWR) <= 2);
-    self.execve?.(SHELL, [SHELL, '-c', `exit ${status}`], {});
+    for (let tries = 0; tries < EXEC_TRIES; tries += 1) {
+      try {
+        // Stdout is closed by now. The new program needs three open descriptors.
+        while (openSync('/dev/null', constants.O_RDWR) <= 2);
+        self.execve?.(SHELL, [SHELL, '-c', `exit ${status}`], {});
+      } catch {
+        // EBADF: a busy thread had taken stdout's number for a socket or a file, and has closed that meanwhile.
+      }
+    }
   }
   self.exit(status);
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { EventEmitter } from 'node:events';
-import { describe, it } from 'node:test';
+import { describe, it, test } from 'node:test';
 import { makeAnswerPipe } from '../../../src/lock/answer-pipe.ts';
 import { endAtFaults } from '../../../src/process/end-process.ts';
 
@@ -35,4 +36,19 @@ void describe('an error that was caught nowhere', () => {
     self.emit('uncaughtException', new Error('x'));
     assert.deepEqual(did, ['internal', '3', 'closed', 'exit 3']);
   });
+});
+
+test('the exit waits for no lookup that closes descriptor 1 at the last moment', () => {
+  const script = `
+    import { closeSync } from 'node:fs';
+    import { endProcess } from '${import.meta.resolve('../../../src/process/end-process.ts')}';
+    let tries = 0;
+    const execve = (...args) => {
+      if (tries++ === 0) closeSync(1);
+      process.execve(...args);
+    };
+    endProcess({ getActiveResourcesInfo: () => ['GetAddrInfoReqWrap'], emit() {}, execve, exit() {} }, 3);`;
+  const args = ['--no-warnings', '--input-type=module', '-e', script];
+  const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  assert.deepEqual([status, stderr], [3, '']);
 });
