@@ -22,11 +22,12 @@ export function tunablesOf(outcome: CommandOutcome): Tunables | undefined {
   return text === undefined ? undefined : parseTunables(text);
 }
 
-/** Reads lines of the form `Name = 1`. A tunable without a line has its default. */
+/** Reads lines of the form `Name = 1`, in any case as CTDB does. A tunable without a line has its default. */
 export function parseTunables(text: string): Tunables {
   const tunables = { ...DEFAULT_TUNABLES };
-  for (const [, name = '', value] of text.matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*(\d+)/gm))
-    if (Object.hasOwn(tunables, name)) tunables[name as keyof Tunables] = Number(value);
+  for (const name of Object.keys(tunables) as (keyof Tunables)[])
+    for (const [, value] of text.matchAll(new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\d+)`, 'gim')))
+      tunables[name] = Number(value);
   return tunables;
 }
 

@@ -4,13 +4,16 @@ import { resolve } from 'node:path';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { asDiagnostic } from '../base/errors.ts';
 import { askCtdbConfig, type CtdbConf } from '../ctdb/conf.ts';
+import { type NodeRole, readLeaderRoles } from '../ctdb/leader-role.ts';
 import { type CtdbLeader, ctdbLeader } from '../ctdb/leader.ts';
 import { helperConfigPath, type LockString, parseLockString } from '../ctdb/lock-string.ts';
 import { outputOf, runCtdb } from '../ctdb/tool.ts';
+import { readTunables, type Tunables } from '../ctdb/tunables.ts';
 import type { ConfigFacts } from './config.ts';
 import type { HolderFacts } from './holder.ts';
 import { nameLock } from './lock.ts';
 import type { System } from './system.ts';
+import { readTunablesFiles } from './tunables.ts';
 
 /** `self` is the program that runs now, `copy` another binary or script form, and `script` a foreign script. */
 export type ProgramKind = 'missing' | 'notExecutable' | 'noBundle' | 'self' | 'script' | 'copy';
@@ -30,6 +33,9 @@ export interface CtdbFacts {
     { readonly state: 'stopped' | 'hung' } | { readonly state: 'running'; readonly lock: string };
   /** Read only while another host holds the lock. */
   readonly leader?: CtdbLeader | undefined;
+  /** Those of the running ctdbd, or else those in its files. */
+  readonly tunables?: Tunables | undefined;
+  readonly roles?: readonly NodeRole[] | undefined;
 }
 
 export async function inspectCtdb(
@@ -45,6 +51,12 @@ export async function inspectCtdb(
   const outcome = await runCtdb(run, ['getreclock']);
   const lock = outputOf(outcome);
   const isHeldElsewhere = (view?.contenders[0]?.record?.host ?? host.hostName) !== host.hostName;
+  const isRunning = lock !== undefined;
+  const [leader, tunables, roles] = await Promise.all([
+    isRunning && isHeldElsewhere ? ctdbLeader(run) : undefined,
+    isRunning ? readTunables(run) : readTunablesFiles(system.env),
+    isRunning ? readLeaderRoles(run) : undefined,
+  ]);
   return {
     conf,
     lockString,
@@ -54,7 +66,9 @@ export async function inspectCtdb(
       lock === undefined
         ? { state: outcome.kind === 'timeout' ? 'hung' : 'stopped' }
         : { state: 'running', lock },
-    leader: lock !== undefined && isHeldElsewhere ? await ctdbLeader(run) : undefined,
+    leader,
+    tunables,
+    roles,
   };
 }
 

@@ -76,6 +76,19 @@ void describe('handover', () => {
     assert.ok(await allMayLead(ctdb));
   });
 
+  void it('check sees the roles of all nodes, and the tunables of the running ctdbd', async () => {
+    const leader = await ctdb.allOk();
+    const set = async (role, bans) => {
+      await leader.ctdb('setvar', 'EnableBans', bans);
+      for (const node of ctdb.others(leader)) await node.ctdb('setleaderrole', role);
+    };
+    await set('off', '0');
+    const { stdout } = await leader.run(HELPER, ['check', '--json']).finally(() => set('on', '1'));
+    const ids = JSON.parse(stdout).results.map(({ id }) => id);
+    for (const id of ['ctdb-roles', 'ctdb-no-bans', 'ctdb-outage', 'ctdb-etcd-outage'])
+      assert.ok(ids.includes(id), id);
+  });
+
   for (const signal of ['SIGINT', 'SIGKILL'])
     void it(`restores the roles after ${signal}`, async () => {
       const leader = await ctdb.allOk();

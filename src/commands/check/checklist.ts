@@ -5,6 +5,7 @@ import * as config from './checks/config.ts';
 import * as ctdb from './checks/ctdb.ts';
 import * as database from './checks/database.ts';
 import * as endpoints from './checks/endpoints.ts';
+import * as failover from './checks/failover.ts';
 import * as holder from './checks/holder.ts';
 import * as lease from './checks/lease.ts';
 import * as lockString from './checks/lock-string.ts';
@@ -44,6 +45,11 @@ const CHECKS: readonly Check[] = [
   ctdb.checkLeaderTimeout,
   ctdb.checkDaemon,
   ctdb.checkLeader,
+  failover.checkLeaderRoles,
+  failover.checkOutage,
+  failover.checkKeepalive,
+  failover.checkEtcdOutage,
+  failover.checkFencing,
   selinux.checkSelinux,
 ];
 

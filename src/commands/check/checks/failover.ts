@@ -1,0 +1,137 @@
+/** How the timing of the lock and that of CTDB work together. See "Timing profiles" in docs/operations.md. */
+import { marginMsOf } from '../../../config/timing.ts';
+import { PROFILES } from '../../../ctdb/profiles.ts';
+import { DEFAULT_TUNABLES, nodeTimeoutOf } from '../../../ctdb/tunables.ts';
+import type { Facts } from '../../../inspect/facts.ts';
+import { type Findings, note, warning } from '../finding.ts';
+
+// A lease that outlives its raft leader starts anew. With etcd's defaults: up to 2 s for the election, 1 s that the new
+// raft leader adds, and 0.5 s until it looks for expired leases.
+const RAFT_FAILOVER_S = 3.5;
+// A contender waits about this long for a lease that is expiring (lock/contention.ts).
+const CONTENDER_WAIT_S = 3.5;
+// From taking the lock until the addresses have moved.
+const RECOVERY_S = 2;
+// TCP's backoff turns a network fault of 2 s into 3.5 s, and the last packet can be 1 s older than the fault.
+const LEAST_NODE_TIMEOUT_S = 5;
+// Up to here, a leader timeout that outlasts the keepalive saves more after a power loss than it costs after a crash.
+const LONGEST_USEFUL_LEADER_TIMEOUT_S = 9;
+
+/** The settings in seconds; undefined unless CTDB runs this helper. */
+function settingsOf({ config, ctdb }: Facts) {
+  if (config === undefined || ctdb?.tunables === undefined || ctdb.lockString.kind !== 'helper')
+    return undefined;
+  const { tunables, conf } = ctdb;
+  const { earliestMs, latestMs } = nodeTimeoutOf(tunables);
+  return {
+    tunables,
+    fence: config.fence,
+    ttlS: config.ttlMs / 1_000,
+    deadlineS: Math.round((config.ttlMs - marginMsOf(config.ttlMs)) / 100) / 10,
+    leaderTimeoutS: conf.leaderTimeoutS,
+    earliestS: earliestMs / 1_000,
+    latestS: latestMs / 1_000,
+    keepalive: `KeepaliveInterval=${tunables.KeepaliveInterval}, KeepaliveLimit=${tunables.KeepaliveLimit}`,
+  };
+}
+
+/** The outage after the leader's node has lost power, and the settings that make it longer than it has to be. */
+export function* checkOutage(facts: Facts): Findings {
+  const settings = settingsOf(facts);
+  // CTDB before 4.16 has no leader timeout, and elects in another way.
+  if (!settings?.leaderTimeoutS) return;
+  const { ttlS, leaderTimeoutS, latestS, keepalive } = settings;
+  // An election that starts before the node is given up waits for it, fails, and is repeated after another timeout.
+  const isEarly = leaderTimeoutS <= latestS;
+  const electionS = (isEarly ? latestS : 0) + leaderTimeoutS;
+  const freeS = ttlS + RAFT_FAILOVER_S;
+  const repeats = Math.max(0, Math.ceil((freeS - CONTENDER_WAIT_S - electionS) / leaderTimeoutS));
+  const outageS = Math.ceil(Math.max(electionS + repeats * leaderTimeoutS, freeS) + RECOVERY_S);
+  yield note(
+    'ctdb-outage',
+    `clients wait about ${outageS} s when the leader loses power (${keepalive}, leader timeout = ${leaderTimeoutS}, lock_ttl = ${ttlS})`,
+  );
+
+  const betterS = Math.max(
+    latestS < LONGEST_USEFUL_LEADER_TIMEOUT_S ? latestS + 1 : 0,
+    PROFILES.default.leaderTimeoutS,
+  );
+  if (isEarly && leaderTimeoutS !== betterS && leaderTimeoutS >= PROFILES.default.leaderTimeoutS)
+    yield warning(
+      'ctdb-early-election',
+      `the leader timeout of ${leaderTimeoutS} s ends before CTDB gives a silent node up (${latestS} s), so clients wait for both`,
+      `set leader timeout = ${betterS}, or use all settings of one timing profile`,
+    );
+  if (repeats > 0 && latestS * 1_000 < nodeTimeoutOf(DEFAULT_TUNABLES).latestMs)
+    yield warning(
+      'ctdb-late-lease',
+      `CTDB elects ${electionS} s after a power loss, but the lost leader's lease can last ${freeS} s`,
+      `set lock_ttl below ${electionS}, or use all settings of one timing profile`,
+    );
+}
+
+/** CTDB lets others open the files of a node that it has given up, although that node may still write to them. */
+export function* checkKeepalive(facts: Facts): Findings {
+  const settings = settingsOf(facts);
+  if (settings === undefined || settings.earliestS >= LEAST_NODE_TIMEOUT_S) return;
+  const { KeepaliveInterval, KeepaliveLimit } = PROFILES.fast.tunables;
+  yield warning(
+    'ctdb-keepalive',
+    `with ${settings.keepalive}, a network fault of 2 s can give a file two writers and lose data, with any cluster lock`,
+    `set at least KeepaliveInterval=${KeepaliveInterval} and KeepaliveLimit=${KeepaliveLimit} in ctdb.tunables`,
+  );
+}
+
+/** How long clients are served without etcd. */
+export function* checkEtcdOutage(facts: Facts): Findings {
+  const settings = settingsOf(facts);
+  if (settings === undefined) return;
+  const limitS = settings.tunables.RecoveryDropAllIPs;
+  const isRaised = limitS > DEFAULT_TUNABLES.RecoveryDropAllIPs;
+  const advice =
+    settings.fence && !isRaised
+      ? `, which the fence lets you raise to ${PROFILES.default.tunables.RecoveryDropAllIPs}`
+      : '';
+  yield note(
+    'ctdb-etcd-outage',
+    `without etcd, all nodes drop their public addresses ${limitS} s after the lock is lost (RecoveryDropAllIPs${advice})`,
+  );
+  if (isRaised && !settings.fence)
+    yield warning(
+      'ctdb-keeps-addresses',
+      `with fence = no, a node that is cut off keeps its public addresses for ${limitS} s`,
+      'remove fence = no, or remove RecoveryDropAllIPs from ctdb.tunables',
+    );
+}
+
+/** Something has to stop a leader that is cut off: the fence, or the loss of the lock before it can recover alone. */
+export function* checkFencing(facts: Facts): Findings {
+  const settings = settingsOf(facts);
+  if (settings === undefined) return;
+  const { fence, tunables, deadlineS, earliestS } = settings;
+  if (fence && tunables.EnableBans === 0)
+    yield warning(
+      'ctdb-no-bans',
+      'EnableBans is 0, so the fence cannot stop this node in a partition',
+      'remove EnableBans from ctdb.tunables, and run ctdb setvar EnableBans 1',
+    );
+  if (!fence && deadlineS > earliestS)
+    yield warning(
+      'ctdb-unfenced',
+      `with fence = no, a leader that is cut off causes a split brain: it holds the lock for ${deadlineS} s, and recovers alone after ${earliestS} s`,
+      'remove fence = no, lower lock_ttl, or raise KeepaliveLimit',
+    );
+}
+
+/** A failover needs a second node that may lead. */
+export function* checkLeaderRoles({ ctdb }: Facts): Findings {
+  const roles = ctdb?.roles ?? [];
+  const [first, second] = roles.filter(({ mayLead }) => mayLead === true);
+  const off = roles.filter(({ mayLead }) => mayLead === false).map(({ pnn }) => pnn);
+  if (second !== undefined || off.length === 0) return;
+  yield warning(
+    'ctdb-roles',
+    `${first === undefined ? 'no connected node' : `only node ${first.pnn}`} may lead: the leader role is off on node ${off.join(' and node ')}`,
+    'unless a handover is under way, run ctdb setleaderrole on there, and see leader capability in ctdb.conf',
+  );
+}
