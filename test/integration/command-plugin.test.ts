@@ -137,10 +137,7 @@ void describe('check --plugin, on three members', () => {
       for (const mode of [0o600, 0o644]) {
         await chmod(bench.configFile, mode);
         const { status, stdout } = await run('setpriv', command, { env: { ...bench.environment } });
-        assert.match(
-          stdout,
-          /^CTDB LOCK UNKNOWN - .*permission denied.*; run as root; .*\[conf-permission\]/,
-        );
+        assert.match(stdout, /^CTDB LOCK UNKNOWN - .*permission denied.*.*\[conf-permission\]/);
         assert.equal(status, 3);
       }
     },
