@@ -2,7 +2,7 @@
  * Moves the lead. A leader whose role is turned off releases the lock and stops its broadcasts. After `leader timeout`, the
  * nodes whose role is on compete for the lock (samba, ctdb/server/ctdb_recoverd.c). Clients are served meanwhile.
  */
-import { whenAborted } from '../../base/clock.ts';
+import { sleepUntil, whenAborted } from '../../base/clock.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { setLeaderRole } from '../../ctdb/leader-role.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
@@ -18,6 +18,8 @@ export interface MoveResult {
 
 // On top of `leader timeout`: 1 s until the old leader notices, 1 s until the new one broadcasts, and 3 s for its helper.
 const ELECTION_MS = 5_000;
+
+const TARGET_POLL_MS = 1_000;
 
 // `ctdb leader` returns with the next broadcast, of which there is one a second.
 const BROADCAST_TIMEOUT_MS = 3_000;
@@ -39,27 +41,37 @@ const INTERRUPTED: MoveResult = {
   },
 };
 
-async function awaitElection(
+async function untilElected(
   { leader, targets }: Plan,
   timeoutMs: number,
-  tools: HandoverTools,
+  { run, clock }: HandoverTools,
+  signal: AbortSignal,
 ): Promise<MoveResult> {
-  const { run, clock, interrupted } = tools;
   const deadlineMs = clock.now() + timeoutMs;
-  for (let leftMs = timeoutMs; leftMs > 0 && !interrupted.aborted; leftMs = deadlineMs - clock.now()) {
-    const status = readNodeStatus(run);
-    const seen = await ctdbLeader(run, Math.min(Math.max(leftMs, 1_000), BROADCAST_TIMEOUT_MS));
+  for (let leftMs = timeoutMs; leftMs > 0 && !signal.aborted; leftMs = deadlineMs - clock.now()) {
+    // One long wait: between short ones, the first broadcast of the new leader could be missed.
+    const seen = await ctdbLeader(run, Math.max(leftMs, 1_000));
     if (seen.kind === 'silent') return failed('ctdbd on this node does not answer any more');
-    if (seen.kind === 'leader' && seen.pnn !== leader)
-      return {
-        leader: seen.pnn,
-        ...(targets.includes(seen.pnn) ? {} : failed(`node ${seen.pnn} took the lead instead`)),
-      };
-    // Without a target nobody may lead, so the roles have to be restored at once.
-    if ((await status)?.every(({ pnn, isInactive }) => isInactive || !targets.includes(pnn)) === true)
-      return failed(`node ${targets.join(' and node ')} left the cluster`);
+    if (seen.kind === 'none' || seen.pnn === leader) continue;
+    if (targets.includes(seen.pnn)) return { leader: seen.pnn };
+    return { leader: seen.pnn, ...failed(`node ${seen.pnn} took the lead instead`) };
   }
   return failed(`no other node took the lead within ${timeoutMs / 1_000} s`);
+}
+
+/** Without a target no node may lead, so the roles have to be restored before the election. */
+async function untilTargetsLeave(
+  { targets }: Plan,
+  { run, clock }: HandoverTools,
+  signal: AbortSignal,
+): Promise<MoveResult> {
+  for (;;) {
+    await sleepUntil(clock, clock.now() + TARGET_POLL_MS, signal);
+    if (signal.aborted) return INTERRUPTED;
+    const nodes = await readNodeStatus(run);
+    if (nodes?.every(({ pnn, isInactive }) => isInactive || !targets.includes(pnn)) === true)
+      return failed(`node ${targets.join(' and node ')} left the cluster`);
+  }
 }
 
 /** Whatever the result, each role that it has turned off is on again, or `failure` names the node. */
@@ -69,6 +81,7 @@ export async function moveLead(
   tools: HandoverTools,
 ): Promise<MoveResult> {
   const { run, interrupted } = tools;
+  const done = new AbortController();
   const changed: number[] = [];
   const move = async (): Promise<MoveResult> => {
     // The leader comes last: until then, giving up causes no election.
@@ -77,11 +90,14 @@ export async function moveLead(
       changed.push(pnn);
       if (!(await setLeaderRole(run, pnn, 'off'))) return failed(`node ${pnn} does not answer`);
     }
-    const election = awaitElection(plan, leaderTimeoutMs + ELECTION_MS, tools);
-    await Promise.race([election, whenAborted(interrupted)]);
-    return interrupted.aborted ? INTERRUPTED : election;
+    return Promise.race([
+      untilElected(plan, leaderTimeoutMs + ELECTION_MS, tools, done.signal),
+      untilTargetsLeave(plan, tools, done.signal),
+      whenAborted(interrupted).then(() => INTERRUPTED),
+    ]);
   };
   const result = await move();
+  done.abort();
 
   const restore = async (pnn: number): Promise<boolean> =>
     (await setLeaderRole(run, pnn, 'on')) || setLeaderRole(run, pnn, 'on');

@@ -128,7 +128,7 @@ for (const [id, setting, to] of [
 for (const [name, id, timeoutMs, disturb] of [
   ['Ctrl-C', 'handover-interrupted', 3_100, ({ interrupt }) => interrupt.abort()],
   ['a target without etcd', 'handover-failed', 11_100, ({ nodes }) => (nodes[2].lacksEtcd = true)],
-  ['the loss of the target', 'handover-failed', 9_000, ({ nodes }) => (nodes[2].flag = 'Disconnected')],
+  ['the loss of the target', 'handover-failed', 4_100, ({ nodes }) => (nodes[2].flag = 'Disconnected')],
   ['the win of another node', 'handover-failed', 9_000, ({ nodes }) => (nodes[1].mayLead = true)],
 ])
   test(`handover restores the roles after ${name}`, async () => {
