@@ -207,7 +207,7 @@ describe('IPv6, the fast profile, a node without a member and a member without C
       addNode('trixie', 'fs1', 'fd00::1'),
       addNode('trixie', 'fs2', 'fd00::2'),
       addNode('trixie', 'fs3', 'fd00::3', 'apt-get install -y etcd-client'),
-      addNode('trixie', 'vote', 'fd00::4', 'apt-get install -y etcd-server ctdb-'),
+      addNode('trixie', 'vote', 'fd00::4', 'apt-get install -y etcd-server etcd-client ctdb-'),
     ]),
   );
   after(destroyAll);
