@@ -181,12 +181,39 @@ for (const [name, options, beforeEtcdMs] of [
   ['with lock_ttl = 60', { settings: { lock_ttl: 60 } }],
   ['on CTDB 4.22', { release: 'trixie', tunables: SHORT_KEEPALIVE }],
   ['on CTDB 4.25', { release: 'forky', tunables: SHORT_KEEPALIVE }],
-  ['on CTDB 4.13', { release: 'bullseye', tunables: SHORT_KEEPALIVE }],
 ])
   long(`an isolated leader stops first ${name}`, async (test) => {
     await using partition = await Partition.make(test, options);
     await isolateLeader(partition, beforeEtcdMs);
   });
+
+long('an isolated leader stops first on CTDB 4.13, which then bans it for 300 s', async (test) => {
+  await using partition = await Partition.make(test, { release: 'bullseye', tunables: SHORT_KEEPALIVE });
+  const { leader, judge } = partition;
+  await leader.cut('nodes', 'etcd');
+  await partition.assertFenced([leader], 'fence-no-etcd', 0);
+  await judge.awaitLine(/^Banning this node for 300 seconds/, [leader]);
+});
+
+long('an isolated leader stops first when it loses the lock during its own recovery', async (test) => {
+  // CTDB gives the nodes up after 6 to 7 s, and the deadline comes after 5.5 to 7.5 s.
+  await using partition = await Partition.make(test, {
+    tunables: { KeepaliveInterval: 1, KeepaliveLimit: 6 },
+  });
+  for (const beforeEtcdMs of [0, 300, 600, 900]) {
+    await partition.begin(test);
+    const { ctdb, leader, others, judge } = partition;
+    await leader.cut('nodes');
+    await delay(beforeEtcdMs);
+    await leader.cut('etcd');
+    const recovery = await judge.awaitLine(RECOVERED, others);
+    // The ban can be CTDB's own, for 300 s.
+    assert.ok((await judge.awaitLine(BANNED, [leader])).atMs < recovery.atMs);
+    await assertOnlySideServes(ctdb, others);
+    await leader.reconnect('nodes', 'etcd');
+    await ctdb.allOk(ctdb.nodes, { unban: true });
+  }
+});
 
 long('another node stops within 15 s with the defaults, with and without etcd', async (test) => {
   await using partition = await Partition.make(test);

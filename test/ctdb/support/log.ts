@@ -4,7 +4,11 @@ import { waitFor } from '../../support/wait.ts';
 // Milliseconds are all that Date knows of a fraction, so that is taken apart.
 const LINE = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(\.\d+)(\S+) \S+ ([^[ ]+)\[\d+\]: ?(.*)$/;
 
-function parse(line) {
+// CTDB 4.13 writes neither the zone, which is UTC on the nodes, nor the host.
+const OLD_TIME = /^(\d{4})\/(\d\d)\/(\d\d) (\S+)/;
+
+function parse(written) {
+  const line = written.replace(OLD_TIME, '$1-$2-$3T$4Z host');
   const [, second = '', fraction = '', zone = '', program = '', text = ''] = LINE.exec(line) ?? [];
   if (second === '') return undefined; // a text of several lines has only one time
   return { atMs: Date.parse(second + zone) + Number(fraction) * 1000, program, text };
