@@ -117,9 +117,9 @@ const sorted = (numbers) => [...numbers].sort((a, b) => a - b);
 const medianOf = (numbers) => sorted(numbers)[Math.floor(numbers.length / 2)];
 
 const ROWS = [
-  ['exec to byte, free lock', 'free', 'ms'],
-  ['exec to byte, held by another', 'held', 'ms'],
-  ['Private_Dirty while holding', 'memory', 'MB'],
+  ['time to acquire a free lock', 'free', 'ms'],
+  ['time to report contention', 'held', 'ms'],
+  ['private memory while holding (Private_Dirty)', 'memory', 'MB'],
   ['processor time for a minute of holding, with the watchdog', 'processor', 'ms'],
 ];
 
