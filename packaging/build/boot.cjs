@@ -16,10 +16,15 @@ if (meantForNode.length > 0 || process.connected !== undefined) {
   process.execve(process.execPath, [process.argv0, ...process.argv.slice(2)], env);
 }
 
+// Under our V8 options Node.js compiles each of its modules from source, so two that a start seldom needs are loaded at
+// their first use. grpc-js requires zlib for compressed messages, and that alone is 3 % of the instructions of a start.
+const requireLazily = (name) =>
+  /^(node:)?(zlib|dns)$/.test(name) ? new Proxy({}, { get: (_, key) => require(name)[key] }) : require(name);
+
 const script = new Script(Buffer.from(getRawAsset('program.cjs')).latin1Slice(), {
   filename: 'ctdb_etcd_lock.cjs',
   cachedData: Buffer.from(getRawAsset('program.cache')),
 });
 // For the build only: is the code cache of any use to this binary?
 if (process.argv[2] === '--code-cache') process.stdout.write(script.cachedDataRejected ? 'rejected' : 'used');
-else script.runInThisContext()(require);
+else script.runInThisContext()(requireLazily);

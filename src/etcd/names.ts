@@ -4,6 +4,7 @@
  * process, so that a name server that falls silent costs no holder its lock.
  */
 import { promises as dns } from 'node:dns';
+import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ChannelOptions, experimental, Metadata, status } from '@grpc/grpc-js';
@@ -70,6 +71,7 @@ async function askSystem(host: string): Promise<readonly string[]> {
 
 /** The addresses of a host. Rejects when there are none. */
 export function lookUp(host: string): Promise<readonly string[]> {
+  if (isIPv4(host)) return Promise.resolve([host]); // without loading node:dns
   const running = asked.get(host);
   if (running !== undefined) return running;
   // getaddrinfo does not find a name with a dot at its end in /etc/hosts.
