@@ -34,8 +34,6 @@ const FIXED_OPTIONS: ChannelOptions = {
   'grpc.enable_channelz': 0,
 };
 
-const DIALING = [connectivityState.CONNECTING, connectivityState.TRANSIENT_FAILURE];
-
 // grpc-js writes to `console.error`, which throws in the helper because it has no `process.stderr`.
 setLogVerbosity(logVerbosity.NONE);
 
@@ -142,7 +140,7 @@ export class Channel {
         channel.watchConnectivityState(this.#state, Infinity, resolve);
       });
     channel.getConnectivityState(true);
-    while (DIALING.includes(this.#state)) await stateChange();
+    while (this.isOpen && !this.isConnected) await stateChange();
     clearTimeout(this.#dialTimer);
     if (this.isConnected) await stateChange();
     this.close();

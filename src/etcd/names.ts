@@ -95,9 +95,8 @@ class Resolver implements experimental.Resolver {
   readonly #target: experimental.HostPort;
   readonly #listener: experimental.ResolverListener;
   readonly #dial: Dial;
-  /** The addresses that the channel was told last. */
-  #told = '';
-  #isDestroyed = false;
+  /** What the channel was told last. Another object after each `destroy`, which can be followed by a new use. */
+  #told = { addresses: '' };
 
   constructor(
     { path }: experimental.GrpcUri,
@@ -117,9 +116,11 @@ class Resolver implements experimental.Resolver {
   updateResolution(): void {
     const { host: name, port = 0 } = this.#target;
     const { turn, signal } = this.#dial;
+    const told = this.#told;
+    const isStale = (): boolean => told !== this.#told || signal.aborted;
     const tell = (addresses: readonly string[]): void => {
-      if (this.#isDestroyed || this.#told === addresses.join()) return;
-      this.#told = addresses.join();
+      if (isStale() || told.addresses === addresses.join()) return;
+      told.addresses = addresses.join();
       const first = turn % addresses.length;
       const inTurn = [...addresses.slice(first), ...addresses.slice(0, first)];
       const endpoints = inTurn.map((host) => ({ addresses: [{ host, port, signal }] }));
@@ -128,14 +129,14 @@ class Resolver implements experimental.Resolver {
     const last = known.get(name);
     if (last !== undefined) setImmediate(tell, last);
     lookUp(name).then(tell, (error: unknown) => {
-      if (this.#isDestroyed || last !== undefined) return;
+      if (isStale() || last !== undefined) return;
       const failure = { code: status.UNAVAILABLE, details: errorText(error), metadata: new Metadata() };
       this.#listener(experimental.statusOrFromError(failure), {}, null, '');
     });
   }
 
   destroy(): void {
-    this.#isDestroyed = true;
+    this.#told = { addresses: '' };
   }
 }
 

@@ -71,6 +71,13 @@ function inside() {
       assert.notEqual((await member.readKey(KEY, withinMs())).header.memberId, first.header.memberId);
     });
 
+    test('is waited for until the call times out', async () => {
+      dns.mood = 'silent';
+      using member = await reach(`slow.test:${port()}`);
+      // grpc-js calls a channel idle when its resolver has said nothing for one back-off, 100 ms.
+      assert.equal((await errorOf(member.readKey(KEY, withinMs(400)))).kind, 'timeout');
+    });
+
     test('that moves is followed', async () => {
       dns.zones.set('moving.test', { addresses: ['127.0.0.2'] });
       using member = await reach(`moving.test:${port()}`);
