@@ -149,7 +149,7 @@ function warnOfRaisedTtl(grantedMs: number | undefined, { timing, log }: Holding
 
 async function endHolding(
   reason: EndReason,
-  { answerPipe, log, fence }: LifecycleTools,
+  { answerPipe, log, fence, watchdog }: LifecycleTools,
   release: Release,
 ): Promise<ExitStatus> {
   switch (reason.kind) {
@@ -185,6 +185,7 @@ async function endHolding(
       answerPipe.close();
       // etcd is not called: it is silent, or its answers do not count any more.
       log.error('lost-deadline', `Lock lost - etcd did not confirm it in time: ${reason.how}`);
+      watchdog.release(); // or it would kill a helper that is slow to exit, and log a second cause
       return EXIT.lost;
   }
 }

@@ -25,4 +25,5 @@ for (const [name, happen, timeoutMs, errorIds] of [
     await clock.advance(9_000);
     assert.deepEqual(stdout, ['0', 'arm 750', 'closed', `start ${timeoutMs}`]);
     assert.deepEqual(stage.errorIds, errorIds);
+    assert.equal(stage.fed.at(-1), 'release');
   });
