@@ -33,7 +33,8 @@ export function usageLines(command: CommandName | undefined): string[] {
   const required = Object.entries(options).flatMap(([name, spec]) =>
     spec.required ? longForm(name, spec) : [],
   );
-  const operands = operand === undefined ? [] : [operand.name + (operand.repeats ? '...' : '')];
+  const word = operand && operand.name + (operand.repeats ? '...' : '');
+  const operands = word === undefined ? [] : [operand?.optional ? `[${word}]` : word];
   return [['Usage:', PROGRAM, command, ...required, '[OPTION...]', ...operands].join(' ')];
 }
 

@@ -32,12 +32,16 @@ export async function ownPnn(run: RunCommand, timeoutMs?: number): Promise<numbe
   return pnnIn(outputOf(await runCtdb(run, ['pnn'], timeoutMs)));
 }
 
-/** The number of the node that has an address of that host name. */
-export async function pnnOfHost(host: string, run: RunCommand): Promise<number | undefined> {
-  const [nodes, names] = await Promise.all([
+/** The number of the node that has one of these addresses, or without them an address of that host name. */
+export async function pnnOfHost(
+  host: string,
+  run: RunCommand,
+  known?: readonly string[],
+): Promise<number | undefined> {
+  const [nodes, addresses] = await Promise.all([
     listNodes(run),
-    run('getent', ['ahosts', host], LOOKUP_TIMEOUT_MS),
+    known ??
+      run('getent', ['ahosts', host], LOOKUP_TIMEOUT_MS).then((outcome) => outputOf(outcome)?.split(/\s+/)),
   ]);
-  const addresses = outputOf(names)?.split(/\s+/) ?? [];
-  return nodes?.find(({ address }) => addresses.includes(address))?.pnn;
+  return nodes?.find(({ address }) => addresses?.includes(address))?.pnn;
 }

@@ -94,8 +94,8 @@ export async function viewLock(
 export async function withPnn(view: LockView, ownHost: string, run: RunCommand): Promise<LockView> {
   const [holder, ...others] = view.contenders;
   if (holder?.record == null || holder.record.pnn !== undefined) return view;
-  const { host } = holder.record;
-  const pnn = await (host === ownHost ? ownPnn(run) : pnnOfHost(host, run));
+  const { host, addresses } = holder.record;
+  const pnn = await (host === ownHost ? ownPnn(run) : pnnOfHost(host, run, addresses));
   return { ...view, contenders: [{ ...holder, record: { ...holder.record, pnn } }, ...others] };
 }
 

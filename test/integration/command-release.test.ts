@@ -68,6 +68,21 @@ void describe('release, on three members', () => {
     await holder.release();
   });
 
+  test('a full database, which refuses the name of the user, does not prevent the release', async () => {
+    await using bench = await LockBench.make(cluster);
+    const holder = await bench.hold();
+    const alarm = (action) =>
+      fetch(`http://${cluster.member(0).endpoint}/v3/maintenance/alarm`, {
+        method: 'POST',
+        body: JSON.stringify({ action, memberID: 0, alarm: 'NOSPACE' }),
+      });
+    await alarm('ACTIVATE');
+    const { status } = await runAdmin(['release', '--force'], bench.environment);
+    await alarm('DEACTIVATE');
+    assert.deepEqual([status, (await holder.exited()).status], [0, 4]);
+    assert.doesNotMatch(holder.stderr, /release by/);
+  });
+
   test('without a terminal and without --force nothing is released', async () => {
     await using bench = await LockBench.make(cluster);
     const holder = await bench.hold();

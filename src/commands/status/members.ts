@@ -23,7 +23,8 @@ export type MemberRow = ReturnType<typeof memberRow>;
 export async function readMembers(lock: Lock, clock: Clock): Promise<MemberRow[]> {
   const found = await Promise.all(
     makeAdminMembers(lock.config, lock.config.endpoints).map(async (member) => {
-      const probe = await probeEndpoint(member, lock, clock);
+      // The best of three round trips: meanwhile this process starts ctdb, which delays its own reading.
+      const probe = await probeEndpoint(member, lock, clock, 3);
       const list =
         probe instanceof EtcdError ? undefined : await tryCall(clock, (call) => member.listMembers(call));
       member.close();

@@ -58,6 +58,16 @@ test('CTDB tells the number of the holder: by the address of its host, or the ow
   assert.equal(await pnn({ pnn: 5 }, 'fs1'), 5);
 });
 
+test('the addresses in its record give the number of a holder whose name does not resolve', async () => {
+  const run = async (name) => ({
+    kind: 'exited',
+    code: 0,
+    stdout: name === 'ctdb' ? '|0|192.0.2.1|\n|1|192.0.2.2|' : '',
+  });
+  const view = { contenders: [{ record: { host: 'fs2', addresses: ['192.0.2.2'] } }] };
+  assert.equal((await withPnn(view, 'fs1', run)).contenders[0].record.pnn, 1);
+});
+
 test('the table names each member with its role and state, also one that is down', () => {
   const {
     probes: [leader, follower],

@@ -68,7 +68,7 @@ export function* checkRenewals({ config, dryRun }: Facts): Findings {
   const { longestAttemptMs, answerMs } = timingOf(config);
   const sorted = dryRun.renewalsMs.toSorted((a, b) => a - b);
   const [medianMs = 0, slowestMs = 0] = [sorted[Math.floor(sorted.length / 2)], sorted.at(-1)];
-  const message = `a renewal takes ${formatLatency(medianMs)}, the slowest ${formatLatency(slowestMs)}, the limit is ${formatLatency(longestAttemptMs)}`;
+  const message = `a renewal takes ${formatLatency(medianMs)}, the slowest ${formatLatency(slowestMs)}, the timeout is ${formatLatency(longestAttemptMs)}`;
   const remedy = 'give etcd faster disks or a separate network, or raise lock_ttl';
   if (START_MS + 3 * medianMs > answerMs)
     yield problem('renewal-slow', `${message}: too slow to take the lock within 4 s`, remedy);
