@@ -28,8 +28,8 @@ async function start(stack, settings, ...servers) {
 
 /** Takes the lock; `held` makes sure that it is still the same one, and is renewed. */
 async function hold(stack, cluster, dns, hosts) {
-  const helper = await start(stack, { hosts }, dns);
-  assert.equal(await helper.answer(), '0', helper.stderr);
+  const base = await HelperBase.make({ netbios_name: 'NAMES', hosts }, withNameServers(dns));
+  const helper = await stack.use(base).hold();
   const [first] = await cluster.keys(DIRECTORY);
   const held = async () => {
     await renewedOnce(cluster, helper);

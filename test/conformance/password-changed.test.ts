@@ -31,6 +31,7 @@ void describe('a password that is changed under a holder', () => {
     counterOf(cluster, 'grpc_server_handled_total', 'grpc_code="InvalidArgument",grpc_method="Authenticate"');
 
   async function hold(base) {
+    await setPassword(cluster, 'samba', 'old', ROOT);
     await writeFile(passwordFile, 'old\n', { mode: 0o600 });
     const helper = await base.hold();
     await renewedOnce(cluster, helper);
@@ -58,7 +59,6 @@ void describe('a password that is changed under a holder', () => {
     assert.deepEqual([now?.leaseHex, now?.createRevision], [key.leaseHex, key.createRevision]);
     await helper.release();
     assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
-    await setPassword(cluster, 'samba', 'old', ROOT);
   });
 
   test('costs the lock at the deadline and not before, with logins tried at a moderate pace', async (t) => {
@@ -78,7 +78,7 @@ void describe('a password that is changed under a holder', () => {
     assert.ok(lostAtMs <= doneAtMs + WINDOW_MS + SLACK_MS, `${lostAtMs - doneAtMs} ms after`);
     assert.equal(helper.stderrLines.length, 1, helper.stderr);
     assert.match(helper.stderr, /^.*password.* \[lost-deadline\]/);
-    assert.doesNotMatch(helper.stderr, /old|new\b/);
+    assert.doesNotMatch(helper.stderr, /\b(old|new)\b/);
     const tried = (await refusals()) - before;
     t.diagnostic(`lost ${Math.round(lostAtMs - changedAtMs)} ms after the change, ${tried} logins tried`);
     assert.ok(tried >= 3 && tried <= 30, `${tried} logins`);

@@ -33,7 +33,7 @@ async function enqueue(etcd, value, ttl) {
 /** The key of the lock, and the node that the warning names. */
 const findAt = async (endpoints, wishes = {}, by = clock) => {
   let node;
-  const log = { warning: (_, text) => ([, node] = /on node (\d+)/.exec(text) ?? []) };
+  const log = { warning: (_, text) => ([, node] = /node (\d+)/.exec(text) ?? []) };
   const config = configWith({ endpoints, ...wishes });
   const found = await lookForV2Lock(config, 'SMB', { clock: by, log }, clock.now() + 2_000);
   return found && [found.key, node];
@@ -54,8 +54,7 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
 
     // One member away, one frozen: the third has no majority, so nobody knows.
     await etcd.member(0).stop();
-    await waitFor('the others have a leader', async () => (await find(etcd)) !== undefined);
-    assert.deepEqual(await find(etcd), [first, '2']);
+    assert.deepEqual(await waitFor('the others have a leader', () => find(etcd)), [first, '2']);
     etcd.member(1).freeze();
     const fromMs = clock.now();
     assert.equal(await find(etcd), undefined);
@@ -96,8 +95,7 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
     const login = { username: 'root', password: undefined, passwordFile };
     await etcd.member(1).stop();
     const find = () => findAt(endpointsOf(etcd), { login });
-    await waitFor('the others have a leader', async () => (await find()) !== undefined);
-    assert.deepEqual(await find(), [first, '2']);
+    assert.deepEqual(await waitFor('the others have a leader', find), [first, '2']);
   });
 
   void it('is not waited for at all where every member says that it has no API v2', async () => {

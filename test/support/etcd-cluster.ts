@@ -191,6 +191,8 @@ export class EtcdCluster {
             `--initial-cluster-token=${isNamed ? `${directory}-${name}` : directory}`,
           ]),
       ...(etcdTakes(this.release, '--logger') ? ['--logger=zap'] : []),
+      // At etcd's default cost, each password check keeps a processor from the helpers. `args` can raise it again.
+      '--bcrypt-cost=4',
       ...tlsArguments(options.tls),
       ...(options.args ?? []),
       ...(options.memberArgs?.(index) ?? []),

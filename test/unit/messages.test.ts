@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COMMAND_NAMES, optionsOf } from '../../src/cli/table.ts';
 import { GUIDE_IDS } from '../support/failure-guide.ts';
 import { codeOf, namedIn } from '../support/identifiers.ts';
 
@@ -17,8 +16,7 @@ const NAMED = [
 
 test('the failure guide explains every identifier that the source names, each once', () => {
   const named = new Set(NAMED.flatMap((pattern) => [...source.matchAll(pattern)].map(([, id]) => id)));
-  // An option such as --etcd-only looks like one.
-  for (const option of COMMAND_NAMES.flatMap((name) => Object.keys(optionsOf(name)))) named.delete(option);
+  named.delete('etcd-only'); // a role of a node
   assert.ok(named.size > 80, `${named.size} identifiers were found`);
   assert.deepEqual(
     [...named].filter((id) => !GUIDE_IDS.includes(id)),
