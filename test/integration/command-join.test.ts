@@ -96,6 +96,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     const untouched = await node.files();
     const announced = await node.run(`${join()} --dry-run`);
     assert.equal(await node.files(), untouched);
+    assert.match(announced, /- recovery lock = \/shared\/lock\n +\+ cluster lock = /);
 
     const { stdout, stderr } = await node.try(`umask 077; ${join()}`);
     assert.ok(stdout.startsWith(announced.replaceAll('Would', 'Done:')), stdout + stderr);
@@ -113,6 +114,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
 
     const joined = await node.files();
     assert.doesNotMatch(await node.run(join()), /Done/);
+    assert.match((await node.try(`${join()} --replace`)).stderr, /\[join-replace\]/);
     assert.equal(await node.files(), joined);
   });
 

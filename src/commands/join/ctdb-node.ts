@@ -80,11 +80,12 @@ export async function planCtdbNode(
   const tunablesPath = ctdbFile(env, 'ctdb.tunables');
   const tunables = { ...profile?.tunables, ...(isLegacy && profile && { RecoveryBanPeriod: 5 }) };
   const changes = [
-    await plan.addFile(old.path, conf),
+    await plan.addFile(old.path, conf, { showsLines: true }),
     // The shell script that reads this file in older releases allows no spaces.
     await plan.addFile(
       tunablesPath,
       withSettings(await readIfPresent(tunablesPath), tunables, { separator: '=' }),
+      { showsLines: true },
     ),
   ];
 

@@ -34,7 +34,7 @@ export async function run(
 
   const plan = new Plan(context.run);
   await plan.addFile(FILES.ca, bundle.ca);
-  await plan.addFile(FILES.client, bundle.client, {});
+  await plan.addFile(FILES.client, bundle.client, { isSecret: true });
   await plan.addFile(FILES.etcdctl, etcdctlText(bundle.cluster));
   await planMember(plan, bundle, options, context);
   await planCtdbNode(plan, bundle, context);

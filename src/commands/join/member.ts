@@ -34,9 +34,9 @@ export async function planMember(
   options: Args<'join'>['options'],
   context: CommandContext,
 ): Promise<void> {
+  await refuseOtherData(dataDirectoryOf(bundle));
   if (bundle.member === undefined) return;
   const { run } = context;
-  await refuseOtherData(dataDirectoryOf(bundle));
   const program = await findEtcd(options.etcd, run);
   const unit = await readUnit(run, SERVICE);
   if (unit.isMasked)
@@ -51,7 +51,12 @@ export async function planMember(
       FILES.bootstrap,
       bootstrapText(bundle, await planMembership(plan, bundle, options.replace)),
     );
-  }
+  } else if (options.replace)
+    plan.warnings.push({
+      id: 'join-replace',
+      message: 'the member has its data, so it is not replaced',
+      remedy: `if that data is damaged, run systemctl stop ${SERVICE} and move ${STATE_DIRECTORY} away first`,
+    });
   if (outputOf(await run('id', [SERVICE], COMMAND_TIMEOUT_MS)) === undefined)
     plan.addCommand(
       'useradd',
@@ -64,14 +69,14 @@ export async function planMember(
       SERVICE,
     );
   // etcd reads this file for each connection, so a renewal needs no restart.
-  await plan.addFile(FILES.member, bundle.member, { user: SERVICE });
+  await plan.addFile(FILES.member, bundle.member, { isSecret: true, reader: SERVICE });
   const changes = [
     await plan.addFile(FILES.settings, settingsText(bundle)),
     await plan.addFile(FILES.unit, unitText(program)),
   ];
-  if (isNew || !unit.isRunning || !unit.isEnabled)
+  if (isNew || !unit.isActive || !unit.isEnabled)
     plan.steps.push({ text: `enable and start ${SERVICE}.service`, apply: () => start(bundle, context) });
-  if (!isNew && unit.isRunning && changes.includes(true))
+  if (!isNew && unit.isActive && changes.includes(true))
     plan.next.push(`systemctl restart ${SERVICE}, while all other members are healthy`);
 }
 

@@ -4,11 +4,28 @@ import { dirname } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { mustRun, onPath, writeAtomically } from '../../bundle/system.ts';
+import { printable } from '../../cli/output.ts';
 
 export interface Step {
   /** What it does, in the imperative. */
   readonly text: string;
   readonly apply: () => Promise<unknown>;
+}
+
+interface FileOptions {
+  /** Only root and the user `reader` may read the file. Other files keep their owner and mode. */
+  readonly isSecret?: boolean;
+  readonly reader?: string;
+  /** The step lists the lines that go and come. */
+  readonly showsLines?: boolean;
+}
+
+function changedLines(before: string | Buffer, after: string | Buffer): string[] {
+  const linesOf = (content: string | Buffer): string[] => content.toString().match(/\S.*/g) ?? [];
+  const only = (sign: string, these: string[], others: string[]): string[] =>
+    these.filter((line) => !others.includes(line)).map((line) => `      ${sign} ${printable(line)}`);
+  const [old, wanted] = [linesOf(before), linesOf(after)];
+  return [...only('-', old, wanted), ...only('+', wanted, old)];
 }
 
 /** The content of a file; undefined when there is none. */
@@ -34,13 +51,12 @@ export class Plan {
 
   /**
    * Plans to write a file, unless it is as wanted. The old one is kept under the name that `cp --backup=numbered` gives it.
-   * @param secret who may read the file besides root. Other files keep their owner and mode.
    * @returns whether the file changes
    */
   async addFile(
     name: string,
     content: string | Buffer,
-    secret?: { readonly user?: string },
+    { isSecret = false, reader, showsLines = false }: FileOptions = {},
   ): Promise<boolean> {
     const before = await readIfPresent(name);
     if (before?.equals(Buffer.from(content)) === true) return false;
@@ -62,14 +78,15 @@ export class Plan {
         await chmod(directory, 0o755); // whatever the umask is, the member has to reach its files
       }
       // The user may be one that an earlier step creates.
-      const gid = secret?.user === undefined ? 0 : Number(await mustRun(this.#run, 'id', '-g', secret.user));
-      const owner = secret === undefined && old !== undefined ? old : { uid: 0, gid };
-      const mode = secret === undefined ? (old?.mode ?? 0o644) : gid === 0 ? 0o600 : 0o640;
+      const gid = reader === undefined ? 0 : Number(await mustRun(this.#run, 'id', '-g', reader));
+      const owner = !isSecret && old !== undefined ? old : { uid: 0, gid };
+      const mode = isSecret ? (reader === undefined ? 0o600 : 0o640) : (old?.mode ?? 0o644);
       if (old !== undefined) await link(path, backup);
       await writeAtomically(path, content, { mode, owner });
     };
     const text = old === undefined ? `create ${path}` : `update ${path} (backup: ${backup})`;
-    this.steps.push({ text, apply: () => onPath(path, write) });
+    const lines = showsLines ? changedLines(before ?? '', content) : [];
+    this.steps.push({ text: [text, ...lines].join('\n'), apply: () => onPath(path, write) });
     return true;
   }
 }

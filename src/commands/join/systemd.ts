@@ -4,6 +4,7 @@ import { mustRun } from '../../bundle/system.ts';
 export interface UnitState {
   /** Also while it starts, stops or waits for its restart. */
   readonly isRunning: boolean;
+  readonly isActive: boolean;
   readonly isEnabled: boolean;
   readonly isMasked: boolean;
 }
@@ -13,6 +14,7 @@ export async function readUnit(run: RunCommand, service: string): Promise<UnitSt
   const text = await mustRun(run, 'systemctl', 'show', '--property=ActiveState,UnitFileState', service);
   return {
     isRunning: !/^ActiveState=(?:inactive|failed)$/m.test(text),
+    isActive: /^ActiveState=active$/m.test(text),
     isEnabled: /^UnitFileState=enabled$/m.test(text),
     isMasked: /^UnitFileState=masked/m.test(text),
   };
