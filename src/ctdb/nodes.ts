@@ -29,11 +29,11 @@ export interface NodeStatus extends CtdbNode {
 
 /**
  * The configured nodes, from the nodes file or from `nodes list` (Samba 4.21). Needs no ctdbd.
- * @returns undefined when the tool gave no answer; empty when it is not installed or finds no list
+ * @returns undefined when the tool gave no answer; empty when it cannot be started or finds no list
  */
 export async function listNodes(run: RunCommand, timeoutMs?: number): Promise<CtdbNode[] | undefined> {
   const outcome = await runCtdb(run, ['-X', 'listnodes'], timeoutMs);
-  if (outcome.kind !== 'exited' && outcome.kind !== 'missing') return undefined;
+  if (outcome.kind === 'timeout' || outcome.kind === 'killed') return undefined;
   return rowsOf(outcome).map(([pnn, address = '']) => ({ pnn: Number(pnn), address }));
 }
 
