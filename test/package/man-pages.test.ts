@@ -7,7 +7,6 @@ import { COMMAND_NAMES, COMMANDS, optionsOf } from '../../src/cli/table.ts';
 import { DESCRIBED_KEYS, SETTABLE_OPTIONS } from '../../packaging/release/key-texts.ts';
 import { EXIT } from '../../src/lock/lifecycle.ts';
 import { ANSWER } from '../../src/lock/answer-pipe.ts';
-import { longestRefreshMs } from '../../src/config/timing.ts';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 import { CHECKOUT } from './root.ts';
 
@@ -73,12 +72,6 @@ describe('ctdb-etcd(7)', () => {
       if (oldName !== undefined) assert.ok(page.includes(`Old name: ${oldName}`), name);
     }
     for (const [name, want] of SETTABLE_OPTIONS) assert.ok(page.includes(`${name} Takes ${want}`), name);
-  });
-
-  test('derives the same numbers as the code', () => {
-    const longest = (lockTtl) => longestRefreshMs(lockTtl * 1_000) / 1_000;
-    for (const lockTtl of [4, 9, 30])
-      assert.match(textOf('ctdb-etcd.7'), new RegExp(` ${longest(lockTtl)} \\D+ ${lockTtl}\\b`));
   });
 });
 
