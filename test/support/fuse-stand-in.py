@@ -2,19 +2,21 @@
 """Serves a file or a directory by FUSE: fuse-stand-in.py PATH PIDFILE
 
 A file of /proc is served as lxcfs serves /proc/uptime in a container: it counts from the start of this program. Another
-file is served as it is, and can be run. A directory is empty. Stopped (SIGSTOP), the program is a file system that hangs: everything that asks it for something waits.
+file is served as it is, and can be run. A directory is empty. After SIGUSR1 the program stops itself, and is a file
+system that hangs: everything that asks it for something waits, but can be killed.
 It ends with the process that started it.
 """
 
 import ctypes
 import os
+import select
 import signal
 import stat
 import struct
 import sys
 import time
 
-GETATTR, OPEN, READ, STATFS, RELEASE, FLUSH, INIT, INTERRUPT, FORGET, BATCH_FORGET = 3, 14, 15, 17, 18, 25, 26, 36, 2, 42
+GETATTR, OPEN, READ, STATFS, RELEASE, INIT, INTERRUPT, FORGET, BATCH_FORGET = 3, 14, 15, 17, 18, 26, 36, 2, 42
 NO_REPLY = (FORGET, BATCH_FORGET, INTERRUPT)
 ENOSYS = 38
 FILE_MODE, DIRECTORY_MODE = stat.S_IFREG | 0o555, stat.S_IFDIR | 0o755
@@ -32,14 +34,22 @@ def main():
     else:
         with open(path, "rb") as served:
             content = served.read()
-    fuse = os.open("/dev/fuse", os.O_RDWR | os.O_CLOEXEC)
+    fuse = os.open("/dev/fuse", os.O_RDWR | os.O_CLOEXEC | os.O_NONBLOCK)
     options = f"fd={fuse},rootmode={mode:o},user_id=0,group_id=0,allow_other"
     if libc.mount(b"lxcfs", path.encode(), b"fuse.lxcfs", 0, options.encode()) != 0:
         raise OSError(ctypes.get_errno(), f"mount on {path}")
+    signal.signal(signal.SIGUSR1, lambda *_: os.kill(os.getpid(), signal.SIGSTOP))
     with open(pid_file, "w") as out:
         out.write(str(os.getpid()))
     while True:
-        request = os.read(fuse, 1 << 17)
+        # It stops only between requests. Not even SIGKILL ends the wait for one that was read (Linux, fs/fuse/dev.c).
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGUSR1])
+        select.select([fuse], [], [], 0.1)
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+        try:
+            request = os.read(fuse, 1 << 17)
+        except BlockingIOError:
+            continue
         _, opcode, unique = struct.unpack_from("<IIQ", request)
         if opcode in NO_REPLY:
             continue
@@ -65,7 +75,8 @@ def answer(opcode, argument, started, mode, content):
         return (uptime if content is None else content)[offset : offset + size]
     if opcode == STATFS:
         return bytes(80)
-    return b"" if opcode in (RELEASE, FLUSH) else None
+    # The wait for a FLUSH cannot be killed either. After one ENOSYS the kernel sends no more.
+    return b"" if opcode == RELEASE else None
 
 
 if __name__ == "__main__":

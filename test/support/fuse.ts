@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { inOwnMounts } from './namespaces.ts';
+import { processState } from './processes.ts';
 import { waitFor } from './wait.ts';
 
 const PROGRAM = fileURLToPath(new URL('./fuse-stand-in.py', import.meta.url));
@@ -16,6 +17,8 @@ export function withFuseOn(path, pidFile) {
 /** Stops the FUSE program: everything that asks it for something waits from then on. */
 export async function hang(pidFile) {
   // The file is empty for a moment, and pid 0 would be all processes of this test.
-  const pid = () => (existsSync(pidFile) && Number(readFileSync(pidFile, 'latin1'))) || undefined;
-  process.kill(await waitFor('the FUSE program', pid), 'SIGSTOP');
+  const read = () => (existsSync(pidFile) && Number(readFileSync(pidFile, 'latin1'))) || undefined;
+  const pid = await waitFor('the FUSE program', read);
+  process.kill(pid, 'SIGUSR1');
+  await waitFor('the FUSE program has stopped', () => processState(pid) === 'T');
 }

@@ -74,11 +74,9 @@ export class LockBench extends HelperBase {
 
   /** Ends the parent and its helpers, and forgets the lock in etcd. */
   async [Symbol.asyncDispose]() {
+    await using ownCluster = this.#isAlone ? this.cluster : undefined;
     await super[Symbol.asyncDispose]();
-    if (this.#isAlone) {
-      await this.cluster.stop();
-      return;
-    }
+    if (ownCluster !== undefined) return;
     for (const { key, leaseHex } of await this.cluster.keys(this.directory))
       await this.cluster.tryEtcdctl(leaseHex === '0' ? ['del', key] : ['lease', 'revoke', leaseHex]);
   }

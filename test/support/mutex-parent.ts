@@ -211,8 +211,8 @@ export class MutexParent {
     if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
     const running = [...this.#helpers.values()].filter((helper) => helper.exit === undefined);
     for (const helper of running) helper.signal('SIGKILL');
-    await Promise.all(running.map((helper) => helper.exited()));
-    await this.kill();
+    // In any case: a parent that is left keeps the test's process alive for ever.
+    await Promise.all(running.map((helper) => helper.exited())).finally(() => this.kill());
   }
 
   #send(command) {
