@@ -8,7 +8,7 @@ import { ClusterGuard } from './cluster/cluster-guard.ts';
 import type { Config } from './config/config.ts';
 import type { Recoverd } from './ctdb/caller.ts';
 import type { FenceLauncher } from './ctdb/fence-launcher.ts';
-import { untilCtdbdHangs } from './ctdb/liveness.ts';
+import { untilCtdbdHangs, untilLeaderless } from './ctdb/liveness.ts';
 import { hostAddresses } from './process/addresses.ts';
 import { formatHolder } from './lock/holder-record.ts';
 import { newLeaseId } from './lock/lease-id.ts';
@@ -115,6 +115,7 @@ export async function helpCtdb(
       ),
       findV2Holder: async (byMs) => lookForV2Lock(await found, await name, { clock, log }, byMs),
       fence,
+      untilLeaderless: recoverd && ((signal) => untilLeaderless(runForCtdb, clock, signal)),
       untilCtdbdHangs: recoverd && ((signal) => untilCtdbdHangs(runForCtdb, clock, signal)),
       watchdog: config.watchdog ? makeWatchdog(clock, log) : NO_WATCHDOG,
     },

@@ -1,9 +1,9 @@
 /**
- * Notices a ctdbd that hangs. The other nodes give such a node up, but cannot recover while its helper keeps the lock.
+ * Notices a node that has the lock and does not lead. No other node can recover the cluster while its helper keeps the lock.
  */
 import { type Clock, sleepUntil } from '../base/clock.ts';
 import type { RunCommand } from '../base/command.ts';
-import { runCtdb } from './tool.ts';
+import { outputOf, runCtdb } from './tool.ts';
 import { DEFAULT_TUNABLES, nodeTimeoutOf, type Tunables, tunablesOf } from './tunables.ts';
 
 // A holder that renews for much longer after the other nodes have given it up looks like the far side of a partition,
@@ -36,4 +36,27 @@ export async function untilCtdbdHangs(run: RunCommand, clock: Clock, signal: Abo
       return timeoutMs + CONFIRM_TIMEOUT_MS;
   }
   return 0;
+}
+
+// A leader broadcasts every second, also during a recovery. Between taking the lock and its first broadcast it can wait
+// 30 s for a silent node (RecoverTimeout), so the probes together take longer than that.
+const LEADER_PROBE_S = 10;
+const LEADER_PROBES = 4;
+
+/**
+ * Resolves once a working ctdbd has heard of no leader for 40 s. A former leader that wakes from a hang or a pause sends
+ * one more broadcast. The new leader believes it and stops leading, but keeps the lock, and no election changes that
+ * (samba, `leader_handler` and `cluster_lock_election` in ctdb/server/ctdb_recoverd.c). After `signal` is aborted it stops.
+ */
+export async function untilLeaderless(run: RunCommand, clock: Clock, signal: AbortSignal): Promise<void> {
+  const probeMs = LEADER_PROBE_S * 1_000;
+  let probeAtMs = clock.now();
+  let misses = 0;
+  while (misses < LEADER_PROBES) {
+    await sleepUntil(clock, probeAtMs + probeMs, signal);
+    if (signal.aborted) return;
+    probeAtMs = clock.now();
+    const outcome = await runCtdb(run, ['-t', String(LEADER_PROBE_S), 'leader'], 2 * probeMs);
+    misses = outputOf(outcome) === 'UNKNOWN' ? misses + 1 : 0;
+  }
 }

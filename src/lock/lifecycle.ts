@@ -171,6 +171,14 @@ async function endHolding(
       );
       await release.run();
       return EXIT.lost;
+    case 'leaderless':
+      answerPipe.close();
+      log.error(
+        'lost-leaderless',
+        'Lock lost - this node has the lock but does not lead, so it is released for a new election',
+      );
+      await release.run();
+      return EXIT.lost;
     case 'keyLost':
       answerPipe.close();
       log.error('lost-key', `Lock lost - ${reason.how}`);

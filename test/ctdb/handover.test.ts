@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { PROFILES } from '../../src/ctdb/profiles.ts';
 import { waitFor } from '../support/wait.ts';
 import { Bed, SHORT } from './support/bed.ts';
 import { HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
+import { eventNamed } from './support/events.ts';
 import { Judge } from './support/judge.ts';
 import { sendSignal } from './support/node.ts';
+import { Scene } from './support/scene.ts';
 
 async function handover(node, ...args) {
   const fromMs = performance.now();
@@ -135,6 +138,17 @@ if (!SHORT) {
       await using bed = await Bed.make({ release });
       await assertMoves(bed.ctdb, test);
     });
+
+  void it('the cluster has a leader again after a former one has woken from a hang', async (test) => {
+    const { config: settings, ...timing } = PROFILES.fast;
+    await using scene = await Scene.make({ settings, ...timing });
+    const judge = new Judge(scene.ctdb);
+    const { leaderS } = await scene.play(eventNamed('leader hangs'));
+    test.diagnostic(judge.lines(/\[lost-/).join('\n'));
+    assert.ok(leaderS < 45, `${leaderS} s`);
+    await judge.assertTidy(scene.leader);
+    assert.deepEqual(scene.doubleClaims(), []);
+  });
 
   void it('handover refuses CTDB 4.13', async () => {
     await using bed = await Bed.make({ release: 'bullseye' });

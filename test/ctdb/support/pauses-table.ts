@@ -101,7 +101,7 @@ function times(trials, seconds) {
   const lost = trials.filter(({ leaderS }) => leaderS === 'none').length;
   const parts = [
     ...(seconds.length === 0 ? [] : [range(seconds)]),
-    ...(lost === 0 ? [] : [`**none within 2 minutes: ${lost} of ${trials.length}**`]),
+    ...(lost === 0 ? [] : [`**outage of over 2 minutes: ${lost} of ${trials.length}**`]),
   ];
   return parts.join('; ');
 }

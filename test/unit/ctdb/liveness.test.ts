@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { untilCtdbdHangs } from '../../../src/ctdb/liveness.ts';
+import { untilCtdbdHangs, untilLeaderless } from '../../../src/ctdb/liveness.ts';
 import { KindEtcd } from '../../support/fake-member.ts';
 import { FakeStage } from '../../support/fake-stage.ts';
 
@@ -77,3 +77,29 @@ test('no probe is started after the release', async () => {
   await clock.advance(60_000);
   assert.equal(ctdbd.probes, 1);
 });
+
+const leaderIs = (stdout) => ({ kind: 'exited', code: 0, stdout });
+const NO_LEADER = leaderIs('UNKNOWN\n');
+
+for (const [name, fourth, errorIds] of [
+  ['no leader either releases the lock', NO_LEADER, ['lost-leaderless']],
+  ['a leader keeps the lock', leaderIs('0\n'), []],
+  ['a silent ctdbd keeps the lock', { kind: 'timeout' }, []],
+  ['a failing tool keeps the lock', { kind: 'exited', code: 1, stdout: '' }, []],
+])
+  test(`after three probes without a leader, one that finds ${name}`, async () => {
+    const stage = new FakeStage(1);
+    let probes = 0;
+    const run = async () => (++probes % 4 === 0 ? fourth : NO_LEADER);
+    const tools = {
+      ...stage.tools(),
+      untilLeaderless: (signal) => untilLeaderless(run, stage.clock, signal),
+    };
+    stage.tools = () => tools;
+    stage.serveAll(new KindEtcd().serve);
+    stage.takeAndHold();
+    await stage.clock.advance(39_000);
+    assert.deepEqual(stage.stdout, ['0']);
+    await stage.clock.advance(60_000);
+    assert.deepEqual([stage.errorIds, stage.stdout.includes('closed')], [errorIds, errorIds.length > 0]);
+  });
