@@ -136,6 +136,7 @@ while (Date.now() < endMs) {
       console.log(`  ctdb recover ended this: ${text}`);
     else {
       faults.push(text);
+      console.log(`  FAULT: ${text}`);
       if (!(await scene.calm().catch(() => false))) break;
     }
   }

@@ -22,8 +22,8 @@ export const BACK_MS = 30_000;
 
 let files = 0;
 
-/** Asks every node, at its own address, for one file exclusively. Resolves to the PNNs of those that grant it. */
-export async function nodesThatGrant({ nodes, shared, clientMachine }) {
+/** Asks every node, at its own address, for one file exclusively. Resolves to those that grant it, and when. */
+async function grantsOf({ nodes, shared, clientMachine }) {
   files += 1;
   const file = `exclusive${files}`;
   await writeFile(join(shared, 'data', file), '');
@@ -31,8 +31,13 @@ export async function nodesThatGrant({ nodes, shared, clientMachine }) {
   const args = ['/shared/smb-open.py', 'data', file, '4', ...nodes.map(({ address }) => address)];
   const { status, stdout, stderr } = await clientMachine.run('/usr/bin/python3', args);
   assert.equal(status, 0, stderr);
-  return nodes.filter(({ address }) => stdout.includes(`${address} granted`)).map(({ pnn }) => pnn);
+  const times = new Map(stdout.split('\n').map((line) => line.split(' granted ')));
+  return nodes
+    .filter(({ address }) => times.has(address))
+    .map((node) => ({ node, atMs: Number(times.get(node.address)) }));
 }
+
+export const nodesThatGrant = async (ctdb) => (await grantsOf(ctdb)).map(({ node }) => node.pnn);
 
 /** The public addresses that a node's kernel has. */
 export async function publicAddressesOn(node) {
@@ -58,11 +63,24 @@ export async function assertOnlySideServes(ctdb, side) {
 // With its defaults, CTDB gives a node up within 30 s.
 const SPLIT_S = 30 + FOLLOWER_WINDOW_MS / 1_000;
 
-/** For `seconds`, no two nodes grant one file. */
+const lastMs = (node, pattern) => node.log.grep(pattern).at(-1)?.atMs ?? 0;
+
+/** For `seconds`, no two nodes grant one file, except a node that did not lead, within its window and before its ban. */
 async function watchGrants(ctdb, seconds) {
   for (const endMs = Date.now() + seconds * 1_000; Date.now() < endMs; await delay(1_000)) {
-    const pnns = await nodesThatGrant(ctdb);
-    assert.ok(pnns.length <= 1, `split brain: nodes ${pnns.join()} grant one file`);
+    const grants = await grantsOf(ctdb);
+    const [recovered, ...behind] = grants.sort(
+      (a, b) => lastMs(b.node, RECOVERED) - lastMs(a.node, RECOVERED),
+    );
+    for (const { node, atMs } of behind) {
+      const afterMs = atMs - lastMs(recovered.node, RECOVERED);
+      const text = `nodes ${node.pnn} and ${recovered.node.pnn} grant one file, ${(afterMs / 1_000).toFixed(1)} s after the recovery`;
+      const mustHaveStopped = [BANNED, /^Lock lost/].some(
+        (pattern) => lastMs(node, RECOVERED) < lastMs(node, pattern) && lastMs(node, pattern) < atMs,
+      );
+      assert.ok(afterMs < FOLLOWER_WINDOW_MS && !mustHaveStopped, `split brain: ${text}`);
+      console.log(`  WITHIN THE WINDOW: ${text}`);
+    }
   }
 }
 

@@ -1,7 +1,7 @@
 """Opens a file exclusively at several servers at once, and keeps it open. One cluster grants that only once.
 
 Usage: smb-open.py SHARE FILE SECONDS ADDRESS…
-Prints `ADDRESS granted` or `ADDRESS refused` for each server that answers within SECONDS.
+Prints `ADDRESS granted TIME_MS` or `ADDRESS refused` for each server that answers within SECONDS.
 """
 
 import os
@@ -31,7 +31,7 @@ for address in addresses:
         try:
             connection = libsmb.Conn(address, share, settings, nobody)
             connection.create(path, DesiredAccess=READ_AND_WRITE, ShareAccess=0)
-            os.write(writer, f'{address} granted\n'.encode())
+            os.write(writer, f'{address} granted {time.time() * 1000}\n'.encode())
         except NTSTATUSError:
             os.write(writer, f'{address} refused\n'.encode())
         signal.pause()
