@@ -3,7 +3,7 @@ export const KINDS = { ours: 'ctdb_etcd_lock', python: "Samba's Python helper", 
 
 /** The rows of the table, by the names of the events. */
 const ROWS = {
-  'member dies': 'one member of etcd fails',
+  'member dies': 'one etcd member fails',
   'etcd is silent': 'all of etcd is silent for 4 s',
   'etcd dies': 'all of etcd fails for 60 s',
   'etcd is upgraded': 'etcd is upgraded, member by member',
@@ -35,8 +35,8 @@ export const PROFILE_TABLE_EVENTS = Object.keys(PROFILE_ROWS);
 
 /** The columns of the table, and whom they are about. */
 const GROUPS = {
-  open: { title: 'who connects or opens a file', isIn: ({ isHit, habit }) => !isHit && habit !== 'keep' },
-  keep: { title: 'who has a file open', isIn: ({ isHit, habit }) => !isHit && habit === 'keep' },
+  open: { title: 'connecting or opening a file', isIn: ({ isHit, habit }) => !isHit && habit !== 'keep' },
+  keep: { title: 'I/O on an open file', isIn: ({ isHit, habit }) => !isHit && habit === 'keep' },
   hit: { title: 'the clients of that node', isIn: ({ isHit }) => isHit },
 };
 
