@@ -1,4 +1,5 @@
 /** The completions for bash and zsh, made of the table of commands and options. */
+// cspell:words compdef compgen compopt COMPREPLY CWORD esac mapfile zshcompsys
 import type { CommandSpec, OptionSpec } from '../../src/cli/spec.ts';
 import { COMMAND_NAMES, type CommandName, COMMANDS, optionsOf, PROGRAM } from '../../src/cli/table.ts';
 
