@@ -10,7 +10,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Nobody holds CTDB's cluster lock
-          description: CTDB has no leader. Look for "ctdb_etcd_lock" in CTDB's log, and run "ctdb_etcd_lock check" on a node.
+          description: CTDB has no leader. Look for "Cannot take the cluster lock" in CTDB's log, and run "ctdb_etcd_lock check" on a node.
 
       - alert: CtdbLockNotRenewed
         expr: min by (job) (ctdb_etcd_lock_last_renewal_age_seconds / ctdb_etcd_lock_lease_ttl_seconds) > 0.7

@@ -114,9 +114,9 @@ export const COMMANDS = {
     examples: ['status', 'status --watch', 'status --json | jq -r .holder.host', 'status --openmetrics'],
   },
   handover: {
-    summary: 'move the lead to another node',
-    description: `Makes another node the leader of CTDB while clients go on working. Run it on any node. It takes up to
-      2 s more than CTDB's leader timeout. It refuses when etcd or the target is not fit, or CTDB is older than 4.16.
+    summary: 'make another node the leader',
+    description: `Makes another node CTDB's leader while clients keep working. Run it on any node. It takes up to
+      2 s more than CTDB's leader timeout. It refuses when etcd or the target is unhealthy, or CTDB is older than 4.16.
       It leaves the leader role of each node as it found it, also after a failure or Ctrl-C.`,
     failure: 'Cannot hand over',
     options: {
@@ -130,7 +130,7 @@ export const COMMANDS = {
       },
       json: { help: 'print the result as JSON' },
     },
-    exitStatus: '0 the lead has moved or need not move, 1 refused and nothing was changed, 2 failed',
+    exitStatus: '0 leadership has moved or need not move, 1 refused and nothing was changed, 2 failed',
     examples: ['handover', 'handover --to 2', 'handover --before-stop && ctdb shutdown'],
   },
   release: {
@@ -138,7 +138,7 @@ export const COMMANDS = {
     description: `Shows the holder of the lock, asks for confirmation, and deletes the key of this holder. Deletes nothing
       if the holder has changed in the meantime. The holder notices within milliseconds, or with its next renewal when
       its etcd member hangs, and CTDB elects a new leader. CTDB's log on the holder's node names the user and the host
-      that ran the command. A holder that cannot reach etcd goes on beside the new one
+      that ran the command. A holder that cannot reach etcd overlaps with the new one
       for up to 7.5 s (with lock_ttl = 9), which is a split brain: wait until its lease has expired instead.`,
     failure: 'Cannot release the lock',
     options: { ...LOCK_OPTIONS, force: { help: 'do not ask' } },
@@ -160,7 +160,7 @@ export const COMMANDS = {
       },
       profile: {
         value: { name: 'PROFILE', want: 'default or fast', read: (text: string) => text },
-        help: 'default, or fast: a lost node is given up sooner, also in a short network fault',
+        help: 'default, or fast: quicker failover, which shorter network faults also trigger',
       },
     },
     operand: { name: 'NODE', repeats: true, optional: true },

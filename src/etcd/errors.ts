@@ -2,7 +2,7 @@ import { EtcdError, type EtcdErrorKind, errorText } from '../base/errors.ts';
 import type { Config } from '../config/config.ts';
 
 /** The remedy where `check` knows more than the helper. `check` itself does not print it. */
-export const CHECK = 'run ctdb_etcd_lock check, which says more';
+export const CHECK = 'run ctdb_etcd_lock check for details';
 // Remedies that several rows share.
 const HOSTS = 'check that etcd runs there and that hosts and port are right';
 const NOT_ETCD = 'check that hosts and port lead to etcd 3.3 or newer';
@@ -14,7 +14,7 @@ const LARGE = "delete the large key in the lock's directory";
 const MAJORITY = 'check that most members run and reach each other';
 const PROTOCOL = 'check that protocol is what the member speaks, http or https';
 
-const REFUSED = 'the member wants a client certificate, or another one ($1)';
+const REFUSED = 'the member requires a client certificate, or another one ($1)';
 
 /**
  * The words of a failure, what they mean for the lock, their entry in docs/failure-guide.md, and what the administrator
@@ -102,7 +102,7 @@ export const MEANINGS: readonly Row[] = [
     /alert certificate required/,
     'tls',
     'tls-wants-cert',
-    'the member wants a client certificate',
+    'the member requires a client certificate',
     'set cert',
   ],
   [/alert (protocol version)/, 'tls', 'tls-version', 'the member refused TLS ($1)', 'enable TLS 1.2 there'],

@@ -21,12 +21,12 @@ export function watchFiles(config: Config, clock: Clock, log: Pick<Log, 'warning
     try {
       if (usesTls) await readContext(tls);
       if (login !== undefined) await readLoginPassword(login);
-      if (problems > 1) log.warning('warn-files', 'The files of TLS and of the login can be used again');
+      if (problems > 1) log.warning('warn-files', 'The TLS and password files can be used again');
       problems = 0;
     } catch (error) {
       problems += 1;
       const { message } = etcdErrorFrom('', error, config);
-      const text = `Files of TLS or of the login were replaced and cannot be used: ${message}; this holder goes on with the old ones, another helper cannot connect; run ctdb_etcd_lock check`;
+      const text = `TLS or password files were replaced and cannot be used: ${message}; this holder keeps the old ones, but a new helper cannot connect; run ctdb_etcd_lock check`;
       if (problems === 2) log.warning('warn-files', text);
     }
   };

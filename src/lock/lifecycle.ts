@@ -143,7 +143,7 @@ function warnOfRaisedTtl(grantedMs: number | undefined, { timing, log }: Holding
   const electionMs = Math.floor((timing.ttlMs * 2) / 3);
   log.warning(
     'warn-ttl',
-    `etcd granted ${granted} s instead of lock_ttl = ${asked}: after a death of this holder the lock is free ${granted - asked} s later; lower --election-timeout of all members to ${electionMs} or less, or set lock_ttl = ${granted}`,
+    `etcd granted ${granted} s instead of lock_ttl = ${asked}: if this holder dies, the lock is free ${granted - asked} s later; lower --election-timeout of all members to ${electionMs} or less, or set lock_ttl = ${granted}`,
   );
 }
 
@@ -157,7 +157,7 @@ async function endHolding(
     case 'parentGone': {
       const said = (await release.run())
         ? 'Released the lock'
-        : 'Gave up the lock, but etcd does not answer, so it is free when its lease has ended';
+        : 'Gave up the lock, but etcd does not answer, so it is free when its lease expires';
       log.info('info-released', reason.kind === 'terminated' ? said : `${said}: the parent process is gone`);
       if (reason.kind === 'parentGone' && fence !== undefined)
         log.error('lost-parent', "Lock lost - CTDB's recovery daemon has exited without releasing it");

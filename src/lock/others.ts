@@ -77,7 +77,8 @@ function ask(
 export async function requireOneStore(held: HeldKey, byMs: number, tools: OthersTools): Promise<void> {
   const { members, clock, timing } = tools;
   if ((await tools.isOnlyHere) === true && (await countMembers(members, byMs)) === 1) {
-    const what = 'no other node of CTDB can reach this etcd, so each node would take a lock of its own';
+    const what =
+      'no other node of CTDB can reach this etcd, so each node would take its own lock (split brain)';
     const remedy = 'set hosts to addresses that all nodes reach, the same on each';
     throw new EtcdError('otherStore', held.home.endpoint, what, remedy, 'etcd-local');
   }

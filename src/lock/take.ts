@@ -52,8 +52,7 @@ export async function takeLock(request: LockRequest, tools: TakeTools): Promise<
   ]);
   ended.abort('unwanted');
   if (result.kind !== 'failed' || !isSilence(result.error) || clock.now() < byMs + STOOD_MS) return result;
-  const message =
-    'Cannot take the cluster lock: this process stood still meanwhile; CTDB tries again by itself';
+  const message = 'Cannot take the cluster lock: this process was stalled; CTDB tries again by itself';
   return { kind: 'failed', error: new SetupError('take-late', message) };
 }
 

@@ -68,7 +68,7 @@ export function makeWatchdog(
   const onNoStart = (reason: string): void => {
     running = undefined;
     retryAtMs = clock.now() + RETRY_MS;
-    const remedy = 'a frozen helper is not killed; correct this, or install bash, or set watchdog = no';
+    const remedy = 'a stalled helper is not killed; correct this, or install bash, or set watchdog = no';
     warnOnce('warn-watchdog', `No watchdog (${reason}): ${remedy}`);
   };
   const onEnd = (reason: string, wasKilled: boolean): void => {
@@ -77,7 +77,7 @@ export function makeWatchdog(
       onNoStart(reason);
       return;
     }
-    warnOnce('warn-watchdog', `The watchdog is started again (${reason})`);
+    warnOnce('warn-watchdog', `The watchdog is being restarted (${reason})`);
     if (clock.now() < replacedAtMs + AGAIN_MS) return;
     replacedAtMs = clock.now();
     start();
@@ -112,7 +112,7 @@ export function makeWatchdog(
       if (running.isStopped())
         warnOnce(
           'warn-watchdog-stopped',
-          'The watchdog is stopped: a frozen helper is not killed; run kill -CONT with the pid of ctdb_etcd_lock-watchdog',
+          'The watchdog is stopped: a stalled helper is not killed; run kill -CONT with the pid of ctdb_etcd_lock-watchdog',
         );
     },
     release() {
@@ -204,7 +204,7 @@ export function spawnWatchdog(
     onEnd(error.message, false);
   });
   child.on('exit', (code, signal) => {
-    const reason = signal === null ? `it ended with status ${String(code)}` : `it was ended by ${signal}`;
+    const reason = signal === null ? `it exited with status ${String(code)}` : `it was killed by ${signal}`;
     onEnd(reason, signal !== null);
   });
   // Node's type says that the second end is for reading only. It is a socket, used like the first.

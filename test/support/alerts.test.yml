@@ -61,7 +61,7 @@ tests:
           - exp_labels: { severity: critical, job: node }
             exp_annotations:
               summary: Nobody holds CTDB's cluster lock
-              description: CTDB has no leader. Look for "ctdb_etcd_lock" in CTDB's log, and run "ctdb_etcd_lock check" on a node.
+              description: CTDB has no leader. Look for "Cannot take the cluster lock" in CTDB's log, and run "ctdb_etcd_lock check" on a node.
       - eval_time: 20m
         alertname: CtdbLockNotRenewed
         exp_alerts:

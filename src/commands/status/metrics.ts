@@ -10,34 +10,28 @@ import { agrees } from './text.ts';
  * them. A name ends in its unit; without one the value is a count, or 0 or 1.
  */
 const HELP = {
-  build_info: 'The version of the program, and the lock that it is configured for.',
-  up: '1 when a member of etcd showed the lock, 0 when none did.',
-  status_duration_seconds: 'Time that it took to ask.',
-  held: '1 when somebody holds the lock.',
+  build_info: 'Program version and configured lock.',
+  up: '1 when the lock could be read from etcd.',
+  status_duration_seconds: 'Duration of the query.',
+  held: '1 when the lock is held.',
   held_by_this_node: '1 when the holder runs on this node.',
-  holder_info: 'The holder of the lock. The labels are empty when another program holds it.',
-  held_since_timestamp_seconds: 'When the holder asked for the lock, Unix time.',
-  lease_ttl_seconds: 'TTL of the lease of the holder.',
-  lease_remaining_seconds:
-    'Time that the lease of the holder has left, in whole seconds as etcd counts them.',
-  last_renewal_age_seconds:
-    'Time since the lease was renewed: TTL less the time that is left, up to 1 s too long.',
-  waiting: 'Contenders that queue behind the holder, such as etcdctl lock; helpers do not queue.',
-  fencing_revision:
-    'Create revision of the key of the holder, the fencing token, which grows with each holder.',
-  store_revision: 'Revision of the store of etcd.',
-  ctdb_leader_agrees:
-    '1 when the leader of CTDB is the node that holds the lock, 0 when it is another one; absent when that cannot be told.',
-  member_reachable: '1 when the member answered, with the TLS settings and credentials of the configuration.',
-  member_round_trip_seconds: 'Time that the member took to answer.',
+  holder_info: 'The holder. The labels are empty for another program.',
+  held_since_timestamp_seconds: 'When the holder requested the lock, Unix time.',
+  lease_ttl_seconds: "TTL of the holder's lease.",
+  lease_remaining_seconds: 'Whole seconds until the lease expires.',
+  last_renewal_age_seconds: 'Time since the last renewal, up to 1 s too high.',
+  waiting: 'Contenders queued behind the holder, such as etcdctl lock; helpers do not queue.',
+  fencing_revision: "Fencing token: the create revision of the holder's key.",
+  store_revision: 'Current etcd revision.',
+  ctdb_leader_agrees: "1 when CTDB's leader holds the lock, 0 when another node does; absent when unknown.",
+  member_reachable: '1 when the member answered, with the configured TLS settings and credentials.',
+  member_round_trip_seconds: 'Response time of the member.',
   member_has_leader: '1 when the member knows a raft leader.',
   member_alarms: 'Alarms that the member knows of, NOSPACE or CORRUPT.',
-  member_database_bytes: 'Size of the database of the member on disk.',
-  member_database_quota_bytes:
-    'Size of the database at which the member refuses leases; absent without a limit.',
+  member_database_bytes: 'Database size on disk.',
+  member_database_quota_bytes: 'Database size at which the member refuses leases; absent without a limit.',
   member_info: 'Version of the member.',
-  certificate_expiry_timestamp_seconds:
-    'When the certificate expires, Unix time; less time() and divided by 86400 it is the days that are left.',
+  certificate_expiry_timestamp_seconds: 'When the certificate expires, Unix time.',
 };
 
 /** The values to publish. Undefined means unknown. */

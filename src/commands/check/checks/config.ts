@@ -53,7 +53,7 @@ export function* checkTiming({ config }: Facts): Findings {
   if (!watchdog)
     yield warning(
       'times-watchdog',
-      'watchdog is off: a holder that is frozen past its lease is not killed',
+      'watchdog is off: a holder that stalls past its deadline is not killed',
       'remove watchdog = no',
     );
 }

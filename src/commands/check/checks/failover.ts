@@ -59,7 +59,7 @@ export function* checkOutage(facts: Facts): Findings {
   if (isEarly && leaderTimeoutS !== betterS && leaderTimeoutS >= PROFILES.default.leaderTimeoutS)
     yield warning(
       'ctdb-early-election',
-      `the leader timeout of ${leaderTimeoutS} s ends before CTDB gives a silent node up (${latestS} s), so clients wait for both`,
+      `the leader timeout of ${leaderTimeoutS} s expires before CTDB declares a silent node dead (${latestS} s), so clients wait for both`,
       `set leader timeout = ${betterS}, or use all settings of one timing profile`,
     );
   if (repeats > 0 && latestS * 1_000 < nodeTimeoutOf(DEFAULT_TUNABLES).latestMs)

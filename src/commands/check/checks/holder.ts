@@ -13,7 +13,7 @@ export function* checkHolder({ config, view }: Facts): Findings {
   if (holder?.record && holder.record.ttlMs !== config.ttlMs)
     yield warning(
       'holder-ttl',
-      `the holder has lock_ttl ${holder.record.ttlMs / 1_000}, and this node ${config.ttlMs / 1_000}: after its death, the lock is blocked for the time of the holder`,
+      `the holder has lock_ttl ${holder.record.ttlMs / 1_000}, and this node ${config.ttlMs / 1_000}: if the holder dies, failover waits for its TTL`,
       'set the same lock_ttl on all nodes',
     );
   for (const contender of view.contenders) {
@@ -28,7 +28,7 @@ export function* checkHolder({ config, view }: Facts): Findings {
     else if (record === null)
       yield problem(
         'holder-foreign',
-        `the lock is ${holds ? 'held' : 'wanted'} by ${describeContender(contender)}: while that has it, no node can lead`,
+        `the lock is ${holds ? 'held' : 'wanted'} by ${describeContender(contender)}: no node can become leader while that program holds it`,
         `stop that program${holds ? ', or run ctdb_etcd_lock release' : ''}`,
       );
   }

@@ -123,7 +123,7 @@ function mistakeIn({ conf: { lock }, lockString, program }: CtdbFacts): Diagnost
     if (!path.startsWith('/')) return wrong('is not an absolute path, and CTDB does not search for programs');
     if (nearest(path.replace(/.*\//, ''), [PROGRAM]) || /etcd[-_]?lock/i.test(lock))
       return wrong(`is not this helper, ${PROGRAM}`);
-    return program === 'missing' ? wrong('is not there') : undefined;
+    return program === 'missing' ? wrong('does not exist') : undefined;
   }
   if (/^![ \t]/.test(lock))
     return {
@@ -143,7 +143,7 @@ function* program(path: string, { program: kind }: CtdbFacts): Findings {
   if (kind === 'missing')
     yield problem(
       'ctdb-program',
-      `"${path}" is not there`,
+      `"${path}" does not exist`,
       'install the package ctdb-etcd-lock, or correct the path of the cluster lock',
     );
   if (kind === 'notExecutable')

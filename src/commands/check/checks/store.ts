@@ -75,12 +75,12 @@ export function* checkSharing(facts: Facts): Findings {
   yield facts.sharing === 'no'
     ? problem(
         'etcd-local',
-        'no other node of CTDB can reach this etcd, so each node would take a lock of its own',
+        'no other node of CTDB can reach this etcd, so each node would take its own lock (split brain)',
         remedy,
       )
     : warning(
         'etcd-local',
-        'hosts has only loopback addresses, so each node that has an etcd of its own takes a lock of its own',
+        'hosts has only loopback addresses, so each node with a standalone etcd takes its own lock (split brain)',
         remedy,
       );
 }
