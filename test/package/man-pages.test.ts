@@ -118,6 +118,6 @@ describe('ctdb_etcd_lock(8)', () => {
     const items = (text) => [...text.matchAll(/(?<=[a-z.:] )(\d) (?=[A-Z])/g)].map((found) => found[1] ?? '');
     const written = Object.values(ANSWER).filter((byte) => byte !== ANSWER.timeout);
     assert.deepEqual(items(section('ANSWER BYTES', 'ENVIRONMENT')), written);
-    assert.deepEqual(items(section('EXIT STATUS The', 'SIGNALS')), Object.values(EXIT).map(String));
+    assert.deepEqual(items(section('EXIT STATUS', 'SIGNALS')), Object.values(EXIT).map(String));
   });
 });
