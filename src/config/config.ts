@@ -1,13 +1,8 @@
 import type { Verbosity } from '../base/log.ts';
+import type { Endpoint } from './endpoints.ts';
 import type { Fields } from './keys.ts';
 
-/** One address to dial. */
-export interface Endpoint {
-  readonly secure: boolean;
-  /** Host name or address. An IPv6 address is written without brackets. */
-  readonly host: string;
-  readonly port: number;
-}
+export type { Endpoint };
 
 export interface TlsConfig {
   /** PEM file with the CAs to trust. Undefined: the trust store of the system. */

@@ -1,6 +1,13 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { domainToASCII } from 'node:url';
-import type { Endpoint } from './config.ts';
+
+/** One address to dial. */
+export interface Endpoint {
+  readonly secure: boolean;
+  /** Host name or address. An IPv6 address is written without brackets. */
+  readonly host: string;
+  readonly port: number;
+}
 
 /** One endpoint as it was written. A part that the text leaves out is undefined. */
 export interface Address {
