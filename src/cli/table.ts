@@ -115,7 +115,7 @@ export const COMMANDS = {
   },
   handover: {
     summary: 'make another node the leader',
-    description: `Makes another node CTDB's leader while clients keep working. Run it on any node. It takes up to
+    description: `Makes another node CTDB's leader while clients keep working. Run it on any node. It takes about
       2 s more than CTDB's leader timeout. It refuses when etcd or the target is unhealthy, or CTDB is older than 4.16.
       It leaves the leader role of each node as it found it, also after a failure or Ctrl-C.`,
     failure: 'Cannot hand over',
