@@ -8,12 +8,13 @@ import { runWorker } from './run-workers.ts';
 const USAGE = `Usage: npm run sim:mutations -- [--only TEXT] [--jobs J] [--seed S]
 
 Makes each of the mistakes of test/sim/mutations.ts in the source, one at a time and in memory only, and lets the simulation
-look for it. A mistake that is not found within its number of schedules means that a property is missing.
+look for it. A mistake that is not found within its number of schedules means that a property is missing. The seed
+that found it last time, in test/sim/mutations-found.json, is tried first.
 
   --only TEXT  only mutations whose name contains TEXT
   --jobs J     worker threads (one per processor)
   --seed S     seed of the first schedule (1)
-  --write      record in test/sim/mutations-found.json after how many schedules each was found`;
+  --write      record the seeds that found them`;
 
 const { values } = parseArgs({
   options: {
@@ -38,9 +39,9 @@ async function failsUnmutated(seed, { only }) {
   return fails;
 }
 
-async function look(mutation, firstSeed) {
+async function look(mutation, firstSeed, count) {
   let next = firstSeed;
-  const endSeed = firstSeed + mutation.within;
+  const endSeed = firstSeed + count;
   while (next < endSeed) {
     const found = [];
     const task = { mutation, only: mutation.only, firstSeed: next, stride: 1, schedules: endSeed - next };
@@ -51,28 +52,33 @@ async function look(mutation, firstSeed) {
     const [first] = found;
     if (first === undefined) break;
     const { seed, violation } = first;
-    if (!(await failsUnmutated(seed, mutation)))
-      return { mutation, schedules: seed - firstSeed + 1, property: violation?.property, seed };
+    if (!(await failsUnmutated(seed, mutation))) return { mutation, property: violation?.property, seed };
     console.log(`Seed ${seed} fails without any mutation: npm run sim -- --replay ${seed}`);
     process.exitCode = 1;
     next = seed + 1;
   }
-  return { mutation, schedules: mutation.within, property: undefined, seed: undefined };
+  return { mutation, property: undefined, seed: undefined };
 }
 
-function tell({ mutation, schedules, property }) {
+async function find(mutation) {
+  const lastSeed = FOUND[mutation.name];
+  const again = lastSeed === undefined ? undefined : await look(mutation, lastSeed, 1);
+  return again?.seed === undefined ? look(mutation, Number(values.seed), mutation.within) : again;
+}
+
+function tell({ mutation, seed, property }) {
   const outcome =
-    property === undefined ? `SURVIVED ${schedules} schedules` : `found after ${schedules}: ${property}`;
+    property === undefined ? `SURVIVED ${mutation.within} schedules` : `found by seed ${seed}: ${property}`;
   console.log(`${property === undefined ? '✗' : '✓'} ${mutation.name}: ${outcome}`);
 }
 
 async function main() {
   const chosen = MUTATIONS.filter(({ name }) => name.includes(values.only));
   const findings = new Map();
-  const queue = [...chosen];
+  const queue = chosen.toSorted((a, b) => a.within - b.within); // the quick ones first
   const workOff = async () => {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
-      const finding = await look(next, Number(values.seed));
+      const finding = await find(next);
       findings.set(next, finding);
       tell(finding);
     }
@@ -83,10 +89,7 @@ async function main() {
   if (values.write) {
     const rows = MUTATIONS.map((mutation) => {
       const finding = findings.get(mutation);
-      return [
-        mutation.name,
-        finding === undefined ? FOUND[mutation.name] : finding.property && finding.schedules,
-      ];
+      return [mutation.name, finding === undefined ? FOUND[mutation.name] : finding.seed];
     });
     writeFileSync(
       `${import.meta.dirname}/mutations-found.json`,
