@@ -756,6 +756,14 @@ export function planHardCase(world, atMs) {
   });
 }
 
+/** The last keepalive that a proxy has sent is then older than the last one that it has answered. */
+function crashProxies(world) {
+  if (world.holder === undefined) return;
+  for (const proxy of world.proxies) proxy.crash();
+  world.network.links.forEach(cutBothWays);
+  world.health.assess();
+}
+
 /** What happens in few schedules, beside the rest. */
 export function planAdded(world, horizonMs) {
   const { added, timeline, traits } = world;
@@ -766,6 +774,7 @@ export function planAdded(world, horizonMs) {
   };
   if (traits.proc.uptimeBy !== 'kernel') planAt('/proc/uptime hangs or begins again', spoilUptime);
   if (added.chance(0.03)) planAt('etcd restored from a backup', restoreUnderHolder);
+  if (traits.balancing === 'proxy') planAt('proxies crash', crashProxies);
 }
 
 /** Ends every fault that has not ended by itself. */

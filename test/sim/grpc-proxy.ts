@@ -28,6 +28,11 @@ export class GrpcProxy {
     this.#renew(leaseId);
   }
 
+  /** Its process dies, so it renews no lease any more. */
+  crash() {
+    this.#leases.clear();
+  }
+
   listMembers(reply) {
     const { id } = this.#server.node;
     reply.answer({ header: null, members: [{ id: '0', clientUrls: [`http://etcd${id}:2379`] }] });

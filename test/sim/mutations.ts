@@ -237,7 +237,7 @@ export const MUTATIONS = [
     name: 'the release skips the revoke',
     file: 'src/lock/release.ts',
     find: `Promise.all(this.#sessions.map((session) => session.revoke(byMs, giveUp.signal, isSplit))),`,
-    replace: `Promise.resolve(),`,
+    replace: `Promise.resolve([]),`,
     within: 5_000,
   },
   {
