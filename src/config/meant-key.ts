@@ -15,6 +15,7 @@ const SYNONYMS: Partial<Readonly<Record<KeyName, string>>> = {
   lock_ttl: 'ttl lease_ttl session_ttl',
   refresh: 'lock_refresh',
   read_timeout: 'timeout request_timeout command_timeout',
+  fence: 'fencing self_fencing',
   username: 'user login',
   password: 'pass passwd',
   ca_cert: 'ca cafile trusted_ca_file',
