@@ -25,10 +25,11 @@ export async function explainAuthentication(
         message: `permission denied to user "${username}" on ${directory}`,
         remedy: `${grant}, and give the user that role: etcdctl user grant-role ${username} ROLE`,
       };
+    // A name that etcd has not accepted is not shown: it can be `user:password`, or swapped with the password.
     return id === 'auth-wrong'
       ? {
           id,
-          message: `wrong user name or password for user "${username}"`,
+          message: 'wrong user name or password',
           remedy: 'correct username and password_file or password',
         }
       : undefined;
