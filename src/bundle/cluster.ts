@@ -31,6 +31,8 @@ export interface Cluster {
   readonly token: string;
   /** A decimal uint64. It follows from the first members, and stays when one is replaced. */
   readonly id: string;
+  /** SHA-256 of the CA's certificate. A node with another CA would be cut off from the rest. */
+  readonly caFingerprint: string;
   /** In the order of CTDB's nodes file. */
   readonly nodes: readonly Node[];
 }
@@ -85,7 +87,10 @@ export function parseNodes(texts: readonly string[]): Node[] {
       throw invalid(`${repeated} is given twice`, 'give each node its own name and address');
   }
   if (!nodes.some(({ runsCtdb }) => runsCtdb) || !nodes.some(({ runsEtcd }) => runsEtcd))
-    throw invalid('a cluster needs a CTDB node and an etcd member', 'list the nodes as NAME=ADDRESS');
+    throw invalid(
+      'a cluster needs a CTDB node and an etcd member',
+      'list all nodes as NAME=ADDRESS, also those of an earlier run',
+    );
   // A member refuses a peer that connects from an address that is not in the peer's certificate.
   if (new Set(nodes.map(({ address }) => isIP(address))).size > 1)
     throw invalid('IPv4 and IPv6 addresses are mixed', 'use one address family for all nodes');

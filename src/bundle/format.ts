@@ -31,13 +31,29 @@ const checksumOf = (fields: object): string =>
   createHash('sha256').update(JSON.stringify(fields)).digest('hex');
 
 /** The text of a file that describes the cluster, and has `more` fields. */
-export function formatCluster({ name, profile, token, id, nodes }: Cluster, more: object = {}): string {
-  const fields = { format: FORMAT, name, profile, token, id, nodes: nodes.map(nodeText).join(' '), ...more };
+export function formatCluster(
+  { name, profile, token, id, caFingerprint, nodes }: Cluster,
+  more: object = {},
+): string {
+  const fields = {
+    format: FORMAT,
+    name,
+    profile,
+    token,
+    id,
+    caFingerprint,
+    nodes: nodes.map(nodeText).join(' '),
+    ...more,
+  };
   return `${JSON.stringify({ ...fields, sha256: checksumOf(fields) }, undefined, 2)}\n`;
 }
 
 export const formatBundle = ({ cluster, node, ca, client, member }: Bundle): string =>
   formatCluster(cluster, { node: node.name, ca, client, member });
+
+/** The day on which a certificate expires. */
+export const expiryOf = (pem: string): string =>
+  new Date(new X509Certificate(pem).validTo).toISOString().slice(0, 10);
 
 function fieldsOf(text: string): Field {
   let all: Record<string, unknown>;
@@ -62,6 +78,7 @@ const clusterOf = (field: Field): Cluster => ({
   profile: parseProfile(field('profile')),
   token: field('token', /^[0-9a-f]{32}$/),
   id: field('id', /^\d{1,20}$/),
+  caFingerprint: field('caFingerprint'),
   nodes: parseNodes(field('nodes').split(' ')),
 });
 
@@ -70,6 +87,7 @@ function bundleOf(field: Field): Bundle {
   const node = cluster.nodes.find(({ name }) => name === field('node'));
   if (node === undefined) throw new Error('its node is not in its cluster');
   const ca = new X509Certificate(field('ca'));
+  if (ca.fingerprint256 !== cluster.caFingerprint) throw new Error('its CA is not that of its cluster');
   const credentials = (name: string): string => {
     const pem = field(name);
     const certificate = new X509Certificate(pem);

@@ -29,7 +29,7 @@ const OWN_NAME = /^(etcd|ctdb|member|node)?_?name$/i;
 const MOST_WARNINGS = 20;
 
 /** True when no message may show this value. */
-function mayHoldSecret({ name, value }: Assignment): boolean {
+export function mayHoldSecret({ name, value }: Assignment): boolean {
   // A password is also written after the user name, or in place of the path of its file.
   if (/^(username|password)$|creds$/.test(name) || (/password|^key$/.test(name) && !value.startsWith('/')))
     return true;

@@ -55,10 +55,15 @@ test('a second run renews the certificates, and keeps the CA and the cluster', a
 
 test('one member may get a new address, and the cluster ID stays; other changes are refused', async () => {
   await assertRefused('init-changed', '--name', 'OTHER');
+  await assertRefused('init-changed', 'fs0=10.0.0.5,ctdb-only', ...NODES);
+  await assertRefused('init-changed', ...NODES.slice(0, -1));
   await assertRefused('init-changed', ...NODES, 'fs5=10.0.0.5');
   await assertRefused('init-changed', 'fs1=10.0.0.2', 'fs2=10.0.0.1', ...NODES.slice(2));
   const old = await bundleOf('fs1');
-  assert.equal((await init(out, ...NODES.with(0, 'fs1=10.0.0.11'))).status, 0);
+  assert.match(
+    (await init(out, ...NODES.with(0, 'fs1=10.0.0.11'))).stdout,
+    /--replace[^]*new directory[^]*nodes file/,
+  );
   const { cluster, node } = await bundleOf('fs1');
   assert.deepEqual([cluster.id, node.address], [old.cluster.id, '10.0.0.11']);
 });
@@ -83,6 +88,12 @@ test('bad arguments create nothing, and two members get a warning', async () => 
   assert.ok(!existsSync(fresh));
   const { status, stderr } = await init(fresh, '--name', 'FILES', ...NODES.slice(0, 2));
   assert.ok(status === 0 && stderr.includes('[init-quorum]'), stderr);
+});
+
+test("another cluster's CA is refused", async () => {
+  await init(`${out}.3`, '--name', 'FILES', NODES[0]);
+  writeFileSync(`${out}.3/ca-key.pem`, readFileSync(join(out, 'ca-key.pem')));
+  assert.match((await init(`${out}.3`)).stderr, /\[init-ca\]/);
 });
 
 test('a bundle survives other line endings and encodings, and no damage', async () => {

@@ -91,8 +91,9 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
   test('does what --dry-run announced, keeps copies, and changes nothing in a second run', async () => {
     using node = await makeSandbox('10.0.0.1');
     const conf = '[cluster]\n\trecovery lock = /shared/lock\n[logging]\n\tlog level = INFO\n';
+    const config = 'HOST = old\nusername = a\npassword = s3cret\nlock_refresh = 1\nfence = no\n';
     await node.run(`cd /etc/ctdb; printf '${conf}' >site.conf; ln -s site.conf ctdb.conf; echo 10.1.0.1 >nodes
-      echo 'host = old' >etcd; ip address add 10.1.0.1 dev lo; ip route add 10.0.0.3 dev lo src 10.1.0.1`);
+      printf '${config}' >etcd; ip address add 10.1.0.1 dev lo; ip route add 10.0.0.3 dev lo src 10.1.0.1`);
     const untouched = await node.files();
     const announced = await node.run(`${join()} --dry-run`);
     assert.equal(await node.files(), untouched);
@@ -103,12 +104,15 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.deepEqual(stderr.match(/(?<=\[)join-\w+/g), ['join-migration', 'join-nodes', 'join-route']);
     assert.equal(
       await node.run('cd /etc/ctdb; cat site.conf.~1~ etcd.~1~ nodes'),
-      `${conf}host = old\n10.1.0.1\n`,
+      `${conf}${config}10.1.0.1\n`,
     );
     assert.match(
       await node.run('cat /etc/ctdb/site.conf'),
       /^\[cluster\]\n\tcluster lock = !.*\n.*\n\[logging\]\n.*INFO\n$/,
     );
+    assert.match(stdout, /- host = old\n.*- username.*\n.*- password/);
+    assert.doesNotMatch(stdout, /s3cret|RecoveryDropAllIPs/);
+    assert.match(await node.run('cat /etc/ctdb/etcd'), /^refresh = 2\nfence = no\nhosts = /);
     const modes = await node.run("cd /etc/ctdb-etcd; stat -c '%a %G' . ca.pem client.pem member.pem");
     assert.equal(modes, '755 root\n644 root\n600 root\n640 ctdb-etcd\n');
 
@@ -150,14 +154,28 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.match(await node.run('cat /etc/ctdb/ctdb.conf'), new RegExp(`--cluster-id (0x)?${id}\n`));
 
     await node.run(`cd /etc/ctdb; sed -i 's/^lock_ttl.*/lock_ttl = 20/' etcd; echo 'watchdog = no' >>etcd
+      sed -i '/^hosts/s/$/, more/; s|^cert.*|cert = /own.pem|; s/FILES/RENAMED/' etcd ctdb.conf
+      iconv -t UTF-16 -o etcd etcd; cp ${directory}/six/fs1.bundle ${directory}/older.bundle
       sed -i '/cluster lock/s/$/ -v/' ctdb.conf; ctdb-config get cluster 'cluster lock' >/run/reclock`);
-    await init('six');
+    await node.run(`faketime --exclude-monotonic '1 hour' ctdb_etcd_lock init --out ${directory}/six`);
     const steps = (await node.run(join('six/fs1'))).match(/(?<=^Done: )\S+ \S+/gm);
     assert.deepEqual(steps, ['update /etc/ctdb-etcd/client.pem', 'update /etc/ctdb-etcd/member.pem']);
 
-    await init('six', '--profile', 'fast');
-    assert.match(await node.run(join('six/fs1')), /systemctl restart ctdb/);
+    await assertRefused(node, 'join-stale', join('older'));
+    const [ours, other] = await Promise.all(
+      ['six', 'one'].map((name) => readBundle(`${directory}/${name}/fs1.bundle`)),
+    );
+    const cluster = { ...ours.cluster, caFingerprint: other.cluster.caFingerprint };
+    writeFileSync(`${directory}/other-ca.bundle`, formatBundle({ ...other, cluster }));
+    assert.match((await node.try(join('other-ca'))).stderr, /another CA.*\[join-stale\]/);
+
+    await node.run(`echo 'node address = fd00::2' >>/etc/ctdb/ctdb.conf
+      faketime --exclude-monotonic '2 hours' ctdb_etcd_lock init --out ${directory}/six --profile fast fs1=fd00::1 fs2=fd00::2,ctdb-only`);
+    const { stdout, stderr } = await node.try(join('six/fs1'));
+    assert.match(stdout, /ctdb reloadnodes[^]*systemctl restart ctdb/);
+    assert.match(stderr, /node address.*\[join-nodes\]/);
+    assert.equal(await node.run('cat /etc/ctdb/nodes'), 'fd00::1\nfd00::2\n');
     const files = await node.run('cd /etc/ctdb; cat etcd ctdb.tunables');
-    assert.match(files, /^refresh = 1\nwatchdog = no\nKeepaliveInterval=1$/m);
+    assert.match(files, /^refresh = 1\n.*\nwatchdog = no\nKeepaliveInterval=1$/m);
   });
 });

@@ -140,10 +140,10 @@ void describe('a new administrator', () => {
     await Promise.all(nodes.map((one) => one.startCtdb()));
     const allOk = () =>
       site.allOk(nodes, async () =>
-        /"agrees": ?true/.test((await site.onNode(node, 'ctdb_etcd_lock status --json')).output),
+        /"agrees": ?true/.test((await site.onNode(node, 'ctdb_etcd_lock status --json 2>/dev/null')).output),
       );
     await allOk();
-    const holder = async () => (await site.onNode(node, 'ctdb_etcd_lock status --json')).output;
+    const holder = async () => (await site.onNode(node, 'ctdb_etcd_lock status --json 2>/dev/null')).output;
     const takenIn = async () => {
       const found = JSON.parse(await holder());
       return found.holder?.create_revision ?? 0;

@@ -1,10 +1,11 @@
 /** `init`: makes a CA and a bundle for each node. It writes only into its directory, and contacts no machine. */
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
-import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText, SetupError } from '../../base/errors.ts';
 import { clusterIdText } from '../../base/ids.ts';
 import { quote } from '../../base/quote.ts';
+import { readFileInTime } from '../../base/read-file.ts';
 import {
   bootstrapIdOf,
   type Cluster,
@@ -13,7 +14,7 @@ import {
   parseNodes,
   parseProfile,
 } from '../../bundle/cluster.ts';
-import { formatBundle, formatCluster, readCluster } from '../../bundle/format.ts';
+import { expiryOf, formatBundle, formatCluster, readCluster } from '../../bundle/format.ts';
 import { onPath, writeAtomically } from '../../bundle/system.ts';
 import { formatFields } from '../../cli/output.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
@@ -27,10 +28,12 @@ import {
   type KeyPair,
   memberRequest,
 } from './certificates.ts';
+import { checkChange, movedNodes, stepsAfterMove } from './changes.ts';
 
 /** The CA's key and certificate are one file, so that an interruption cannot leave one without the other. */
 const CA_FILE = 'ca-key.pem';
 const CLUSTER_FILE = 'cluster.json';
+const LARGEST_CA_BYTES = 65_536;
 
 export async function run(args: Args<'init'>, context: CommandContext): Promise<CommandStatus> {
   const directory = args.options.out;
@@ -40,8 +43,9 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
   const written = await onPath(directory, async () => {
     await mkdir(directory, { recursive: true, mode: 0o700 });
     const ca = earlier.ca ?? (await createCa(issuer));
-    await writeAtomically(join(directory, CLUSTER_FILE), formatCluster(cluster), { mode: 0o600 });
-    return writeBundles(cluster, { ...issuer, ca });
+    const signed = { ...cluster, caFingerprint: new X509Certificate(ca.certificate).fingerprint256 };
+    await writeAtomically(join(directory, CLUSTER_FILE), formatCluster(signed), { mode: 0o600 });
+    return writeBundles(signed, { ...issuer, ca });
   });
   context.out.write(
     formatFields([
@@ -53,6 +57,9 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
       ...written.map((line) => ['Wrote', line] as const),
       ['Keep', `${directory} in a safe place, to renew certificates and to replace a node`],
       ['Next', `copy each bundle to its node, and run there: ${PROGRAM} join NODE.bundle`],
+      ...movedNodes(earlier.cluster ?? cluster, cluster)
+        .flatMap(stepsAfterMove)
+        .map((step) => ['Note', step] as const),
     ]),
   );
   if (membersOf(cluster).length < 3) {
@@ -66,21 +73,23 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
 async function readEarlierRun(
   directory: string,
   nowMs: number,
-): Promise<{ ca?: KeyPair; cluster?: Cluster }> {
+): Promise<{ ca?: KeyPair; cluster?: Cluster | undefined }> {
   // If the directory is unusable rather than missing, the first write says why.
   const names = await readdir(directory).catch((): string[] => []);
   const hasCluster = names.some((name) => name === CLUSTER_FILE || name.endsWith('.bundle'));
   if (!hasCluster && !names.includes(CA_FILE)) return {};
-  const ca = await readCa(join(directory, CA_FILE), nowMs);
-  return hasCluster ? { ca, cluster: await readCluster(join(directory, CLUSTER_FILE)) } : { ca };
+  const cluster = hasCluster ? await readCluster(join(directory, CLUSTER_FILE)) : undefined;
+  return { cluster, ca: await readCa(join(directory, CA_FILE), cluster, nowMs) };
 }
 
-async function readCa(path: string, nowMs: number): Promise<KeyPair> {
+async function readCa(path: string, cluster: Cluster | undefined, nowMs: number): Promise<KeyPair> {
   try {
-    const pem = await readFile(path, 'utf8');
+    const pem = (await readFileInTime(path, LARGEST_CA_BYTES)).bytes.toString();
     const certificate = new X509Certificate(pem);
     if (!certificate.ca || !certificate.checkPrivateKey(createPrivateKey(pem)))
       throw new Error('it is not a CA certificate with its key');
+    if (cluster !== undefined && cluster.caFingerprint !== certificate.fingerprint256)
+      throw new Error('it belongs to another cluster');
     if (Date.parse(certificate.validTo) < nowMs) throw new Error(`it expired on ${certificate.validTo}`);
     return { certificate: certificate.toString(), key: pem };
   } catch (error) {
@@ -90,10 +99,17 @@ async function readCa(path: string, nowMs: number): Promise<KeyPair> {
 }
 
 /** The cluster of the command line. What that leaves out, and the cluster's identity, are those of the earlier run. */
-function clusterOf({ options, operands }: Args<'init'>, earlier: Cluster | undefined): Cluster {
+function clusterOf(
+  { options, operands }: Args<'init'>,
+  earlier: Cluster | undefined,
+): Omit<Cluster, 'caFingerprint'> {
   const givenName = options.name ?? earlier?.name;
   if (givenName === undefined)
-    throw new SetupError('init-argument', 'a new cluster needs a name', 'add --name with its NetBIOS name');
+    throw new SetupError(
+      'init-argument',
+      `there is no cluster in ${quote(options.out)}`,
+      'correct the directory, or give --name and the nodes for a new cluster',
+    );
   const name = parseName(givenName).toUpperCase();
   const profile = parseProfile(options.profile ?? earlier?.profile ?? 'default');
   const nodes = earlier !== undefined && operands.length === 0 ? earlier.nodes : parseNodes(operands);
@@ -101,21 +117,7 @@ function clusterOf({ options, operands }: Args<'init'>, earlier: Cluster | undef
     const token = randomBytes(16).toString('hex');
     return { name, profile, nodes, token, id: bootstrapIdOf({ nodes, token }) };
   }
-  const [before, after] = [membersOf(earlier), membersOf({ nodes })];
-  const namesOf = (members: typeof before): string =>
-    members
-      .map((one) => one.name)
-      .sort()
-      .join(', ');
-  const moved = after.filter(
-    (one) => !before.some((old) => old.name === one.name && old.address === one.address),
-  );
-  if (name !== earlier.name || namesOf(after) !== namesOf(before) || moved.length > 1)
-    throw new SetupError(
-      'init-changed',
-      `${quote(options.out)} belongs to cluster ${earlier.name} with the etcd members ${namesOf(before)}`,
-      'keep these names and change at most one of their addresses, or use a new directory for a new cluster',
-    );
+  checkChange(earlier, { name, nodes });
   return { ...earlier, profile, nodes };
 }
 
@@ -137,8 +139,7 @@ async function writeBundles(cluster: Cluster, issuer: Required<Issuer>): Promise
     const bundle = { cluster, node, ca: issuer.ca.certificate, client, member };
     await writeAtomically(path, formatBundle(bundle), { mode: 0o600 });
     const roles = [node.runsCtdb && 'CTDB', node.runsEtcd && 'etcd'].filter(Boolean).join(' and ');
-    const expiry = new Date(new X509Certificate(client).validTo).toISOString().slice(0, 10);
-    lines.push(`${path}: ${roles} on ${node.address}, expires ${expiry}`);
+    lines.push(`${path}: ${roles} on ${node.address}, expires ${expiryOf(client)}`);
   }
   return lines;
 }

@@ -3,31 +3,29 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
-import { clusterIdText } from '../../base/ids.ts';
 import { quote } from '../../base/quote.ts';
-import { canonicalAddress, clientUrl, type Cluster, membersOf, type Node } from '../../bundle/cluster.ts';
+import { canonicalAddress, type Cluster, type Node } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { onPath } from '../../bundle/system.ts';
 import { PROGRAM } from '../../cli/table.ts';
+import { ConfigFile } from '../../config/file.ts';
 import { KEYS } from '../../config/keys.ts';
 import { askCtdbConfig, type CtdbConf, readCtdbConf } from '../../ctdb/conf.ts';
 import { DROP_IN_FILES } from '../../ctdb/drop-in.ts';
-import { formatLockString } from '../../ctdb/lock-string.ts';
+import { formatLockString, parseLockString } from '../../ctdb/lock-string.ts';
 import { listNodes } from '../../ctdb/nodes.ts';
 import { ctdbFile } from '../../ctdb/paths.ts';
 import { PROFILES } from '../../ctdb/profiles.ts';
 import { outputOf, runCtdb } from '../../ctdb/tool.ts';
 import { lockDirectory } from '../../lock/lock-key.ts';
 import type { CommandContext } from '../context.ts';
-import { FILES, HEADER, SYSTEMD_DIRECTORY } from './layout.ts';
+import { helperConfigOf, maskedLine } from './helper-config.ts';
+import { HEADER, SYSTEMD_DIRECTORY } from './layout.ts';
 import { type Plan, readIfPresent } from './plan.ts';
 import { withSettings } from './settings.ts';
 
 const HELPER = `/usr/libexec/ctdb/${PROGRAM}`;
 const COMMAND_TIMEOUT_MS = 10_000;
-
-/** A comment in the helper's file that tells the next `join` what is installed. */
-const MARK = '# joined';
 
 const addressDropIn = ({ address }: Node): string => `${HEADER}
 # ctdbd exits if the address of the node is not there yet, and network-online.target does not wait for every address.
@@ -36,9 +34,11 @@ ExecStartPre=/bin/sh -c 'until ip -o address show to ${address} -tentative | gre
 TimeoutStartSec=10min
 `;
 
+/** @param installed the cluster as the last `join` knew it. Only what has changed since is set, so local edits stay. */
 export async function planCtdbNode(
   plan: Plan,
   { cluster, node }: Bundle,
+  installed: Cluster | undefined,
   { run, env }: CommandContext,
 ): Promise<void> {
   if (!node.runsCtdb) return;
@@ -55,11 +55,8 @@ export async function planCtdbNode(
   }
 
   const configPath = ctdbFile(env, 'etcd');
-  const config = await readIfPresent(configPath);
-  const identity = `cluster ${clusterIdText(cluster.id)},`;
-  const mark = `${identity} profile ${cluster.profile}`;
-  // A renewal leaves the timing alone, because the administrator may have tuned it since.
-  const profile = config?.includes(mark) === true ? undefined : PROFILES[cluster.profile];
+  const config = helperConfigOf(configPath, await readIfPresent(configPath), cluster, installed);
+  const profile = installed?.profile === cluster.profile ? undefined : PROFILES[cluster.profile];
   // Up to 4.15, CTDB has no leader timeout, and bans a node for 300 s when it does not get the lock at once.
   const isLegacy = (await readAsCtdbConf(Buffer.alloc(0), run)).option === 'recovery lock';
 
@@ -78,35 +75,27 @@ export async function planCtdbNode(
     );
   }
   const tunablesPath = ctdbFile(env, 'ctdb.tunables');
-  const tunables = { ...profile?.tunables, ...(isLegacy && profile && { RecoveryBanPeriod: 5 }) };
+  const tunables: Record<string, number> = {
+    ...profile?.tunables,
+    ...(isLegacy && profile && { RecoveryBanPeriod: 5 }),
+  };
+  // Without the fence, only CTDB's own limit takes the addresses from a node that is cut off.
+  if (!new ConfigFile(configPath, config).get('fence')) delete tunables['RecoveryDropAllIPs'];
   const changes = [
-    await plan.addFile(old.path, conf, { showsLines: true }),
+    await plan.addFile(old.path, conf, { show: String }),
     // The shell script that reads this file in older releases allows no spaces.
     await plan.addFile(
       tunablesPath,
       withSettings(await readIfPresent(tunablesPath), tunables, { separator: '=' }),
-      { showsLines: true },
+      { show: String },
     ),
   ];
-
-  // A file about another etcd is not carried over.
-  const kept = config?.includes(identity) === true || isRunning ? config : undefined;
-  const settings = {
-    [MARK]: mark, // written after the timing, so that the next run completes an interrupted one
-    hosts: membersOf(cluster).map(clientUrl).join(', '),
-    ca_cert: FILES.ca,
-    cert: FILES.client,
-    netbios_name: cluster.name,
-    // No distribution has the latest etcd. With this, `check` names its bugs in a note, and monitoring starts green.
-    ...(kept === undefined && { accept_warnings: 'version-bug' }),
-    ...profile?.config,
-  };
-  await plan.addFile(configPath, withSettings(kept, settings, { separator: ' = ' }));
+  await plan.addFile(configPath, config, { show: maskedLine });
 
   const units = { ...DROP_IN_FILES, 'ctdb.service.d/wait-for-address.conf': addressDropIn(node) };
   for (const [name, text] of Object.entries(units)) await plan.addFile(`${SYSTEMD_DIRECTORY}/${name}`, text);
   // Last, because Debian enables ctdb.service, and only the lack of this file keeps it from starting without a lock.
-  await planNodesFile(plan, cluster, ctdbFile(env, 'nodes'), run);
+  await planNodesFile(plan, { cluster, node }, installed, ctdbFile(env, 'nodes'), run);
 
   if (!isRunning) plan.next.push('systemctl enable --now ctdb, once all nodes have joined');
   else
@@ -129,12 +118,13 @@ async function requirePrograms(run: RunCommand): Promise<void> {
     );
 }
 
-/** Options that the administrator has appended to the present string stay: CTDB compares it between the nodes. */
+/** A string for this etcd stays as the administrator has it: CTDB compares it between the nodes. */
 function lockStringOf({ name, id }: Cluster, present: string): string {
+  const parsed = parseLockString(present);
+  if (parsed.kind === 'helper' && parsed.choice.given.clusterId === id) return present;
   const directory = lockDirectory(KEYS.lock_prefix.standard, KEYS.locks_dir.standard, name).slice(0, -1);
   const given = { name: undefined, directory, clusterId: id };
-  const lock = formatLockString({ given, configFile: undefined, verbosity: 0 }, HELPER);
-  return present.startsWith(`${lock} `) ? present : lock;
+  return formatLockString({ given, configFile: undefined, verbosity: 0 }, HELPER);
 }
 
 /** @throws {SetupError} when CTDB runs with another lock */
@@ -169,15 +159,36 @@ function readAsCtdbConf(content: Buffer, run: RunCommand): Promise<CtdbConf> {
   });
 }
 
-/** An existing list stays as it is: its lines number the nodes, and CTDB may use another network than etcd. */
-async function planNodesFile(plan: Plan, { nodes }: Cluster, path: string, run: RunCommand): Promise<void> {
-  const wanted = nodes.filter(({ runsCtdb }) => runsCtdb).map(({ address }) => address);
+const addressesOf = ({ nodes }: Cluster): string[] =>
+  nodes.filter(({ runsCtdb }) => runsCtdb).map(({ address }) => address);
+
+/** Only a list that `join` wrote is extended. Its lines number the nodes, and CTDB may use another network than etcd. */
+async function planNodesFile(
+  plan: Plan,
+  { cluster, node }: Pick<Bundle, 'cluster' | 'node'>,
+  installed: Cluster | undefined,
+  path: string,
+  run: RunCommand,
+): Promise<void> {
+  const textOf = (one: Cluster): string => `${addressesOf(one).join('\n')}\n`;
+  const [wanted, text] = [addressesOf(cluster), textOf(cluster)];
   const listed = (await listNodes(run))?.map(({ address }) => canonicalAddress(address));
-  if (listed?.length === 0) await plan.addFile(path, `${wanted.join('\n')}\n`);
-  else if (listed?.join() !== wanted.join())
+  const present = (await readIfPresent(path))?.toString();
+  const extendsOwn = installed !== undefined && present === textOf(installed) && text.startsWith(present);
+  const isWritten = extendsOwn || listed?.length === 0;
+  if (isWritten) {
+    if ((await plan.addFile(path, text, { show: String })) && extendsOwn)
+      plan.next.push('ctdb reloadnodes on one running node, once all nodes have joined');
+  } else if (listed?.join() !== wanted.join())
     plan.warnings.push({
       id: 'join-nodes',
       message: `CTDB's list of nodes stays as it is, and differs from the bundle's: ${wanted.join(', ')}`,
-      remedy: 'make sure that ctdb listnodes prints the same on all nodes',
+      remedy:
+        'append new nodes and correct changed addresses, so that ctdb listnodes prints the same on all nodes',
     });
+  const own = canonicalAddress((await askCtdbConfig(run, 'get', 'cluster', 'node address'))?.value ?? '');
+  if (own !== undefined && own !== node.address && (isWritten || listed?.includes(node.address) === true)) {
+    const message = `ctdb.conf has node address = ${own}, and the list of nodes has this node as ${node.address}`;
+    plan.warnings.push({ id: 'join-nodes', message, remedy: 'correct or remove that line' });
+  }
 }

@@ -9,7 +9,7 @@ import type { RunCommand } from '../../base/command.ts';
 import { diagnosticLine } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import { clientUrl, type Cluster, membersOf } from '../../bundle/cluster.ts';
-import { type Bundle, readBundle } from '../../bundle/format.ts';
+import { type Bundle, expiryOf, formatCluster, readBundle, readCluster } from '../../bundle/format.ts';
 import { mustRun } from '../../bundle/system.ts';
 import type { Args } from '../../cli/table.ts';
 import { outputOf } from '../../ctdb/tool.ts';
@@ -17,7 +17,7 @@ import type { CommandContext, CommandStatus } from '../context.ts';
 import { planCtdbNode } from './ctdb-node.ts';
 import { FILES, HEADER } from './layout.ts';
 import { planMember } from './member.ts';
-import { Plan } from './plan.ts';
+import { Plan, readIfPresent } from './plan.ts';
 
 const etcdctlText = (cluster: Cluster): string => `${HEADER}
 export ETCDCTL_ENDPOINTS='${membersOf(cluster).map(clientUrl).join(',')}'
@@ -31,13 +31,16 @@ export async function run(
   const { out, err } = context;
   const bundle = await readBundle(operands[0] ?? '');
   checkMachine(bundle, context.clock.wallNow());
+  const installed = await readInstalled(bundle);
 
   const plan = new Plan(context.run);
   await plan.addFile(FILES.ca, bundle.ca);
   await plan.addFile(FILES.client, bundle.client, { isSecret: true });
   await plan.addFile(FILES.etcdctl, etcdctlText(bundle.cluster));
   await planMember(plan, bundle, options, context);
-  await planCtdbNode(plan, bundle, context);
+  await planCtdbNode(plan, bundle, installed, context);
+  // Last, so that the next run completes an interrupted one.
+  await plan.addFile(FILES.installed, formatCluster(bundle.cluster));
   if (bundle.node.runsEtcd) await warnOfRoutes(plan, bundle, context.run);
 
   const isDry = options['dry-run'];
@@ -50,11 +53,36 @@ export async function run(
   // Also without steps: an earlier run may have been killed just before this.
   if (!isDry) await mustRun(context.run, 'systemctl', 'daemon-reload');
   if (plan.steps.length === 0) out.write('Nothing to change\n');
+  out.write(`The bundle's certificates expire on ${expiryOf(bundle.client)}\n`);
   for (const warning of plan.warnings) err.write(`Warning: ${diagnosticLine(warning)}\n`);
   if (!isDry)
     for (const next of plan.next.length > 0 ? plan.next : ['run join on the remaining nodes'])
       out.write(`Next: ${next}\n`);
   return 0;
+}
+
+/** What the last `join` installed, if that was the same cluster with this node in the same role. */
+async function readInstalled({ cluster, node, client }: Bundle): Promise<Cluster | undefined> {
+  const installed = existsSync(FILES.installed) ? await readCluster(FILES.installed) : undefined;
+  if (installed?.id !== cluster.id) return undefined;
+  const remedy = "run init on the cluster's own directory, and use the new bundle";
+  if (installed.caFingerprint !== cluster.caFingerprint)
+    throw new SetupError('join-stale', 'the bundle has another CA than this node', remedy);
+  if (issuedAtMs(await readIfPresent(FILES.client)) > issuedAtMs(client))
+    throw new SetupError('join-stale', 'the bundle is older than the one that is installed', remedy);
+  const hasSameRole = installed.nodes.some(
+    ({ name, runsCtdb }) => name === node.name && runsCtdb === node.runsCtdb,
+  );
+  return hasSameRole ? installed : undefined;
+}
+
+/** 0 for a certificate that is missing or damaged, which any bundle may replace. */
+function issuedAtMs(pem: Buffer | string = ''): number {
+  try {
+    return Date.parse(new X509Certificate(pem).validFrom);
+  } catch {
+    return 0;
+  }
 }
 
 function checkMachine({ node, ca, client }: Bundle, nowMs: number): void {

@@ -4,6 +4,8 @@ export const SYSTEMD_DIRECTORY = '/etc/systemd/system';
 export const STATE_DIRECTORY = `/var/lib/${SERVICE}`;
 
 export const FILES = {
+  /** The cluster as of the last complete `join`. */
+  installed: `/etc/${SERVICE}/cluster.json`,
   ca: `/etc/${SERVICE}/ca.pem`,
   client: `/etc/${SERVICE}/client.pem`,
   member: `/etc/${SERVICE}/member.pem`,

@@ -5,6 +5,7 @@ import type { RunCommand } from '../../base/command.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { mustRun, onPath, writeAtomically } from '../../bundle/system.ts';
 import { printable } from '../../cli/output.ts';
+import { utf8Of } from '../../config/text-file.ts';
 
 export interface Step {
   /** What it does, in the imperative. */
@@ -16,14 +17,19 @@ interface FileOptions {
   /** Only root and the user `reader` may read the file. Other files keep their owner and mode. */
   readonly isSecret?: boolean;
   readonly reader?: string;
-  /** The step lists the lines that go and come. */
-  readonly showsLines?: boolean;
+  /** The step lists the lines that go and come, as this function shows them. */
+  readonly show?: (line: string) => string;
 }
 
-function changedLines(before: string | Buffer, after: string | Buffer): string[] {
-  const linesOf = (content: string | Buffer): string[] => content.toString().match(/\S.*/g) ?? [];
+function changedLines(
+  before: string | Buffer,
+  after: string | Buffer,
+  show: (line: string) => string,
+): string[] {
+  const linesOf = (content: string | Buffer): string[] =>
+    utf8Of(Buffer.from(content)).toString().match(/\S.*/g) ?? [];
   const only = (sign: string, these: string[], others: string[]): string[] =>
-    these.filter((line) => !others.includes(line)).map((line) => `      ${sign} ${printable(line)}`);
+    these.filter((line) => !others.includes(line)).map((line) => `      ${sign} ${printable(show(line))}`);
   const [old, wanted] = [linesOf(before), linesOf(after)];
   return [...only('-', old, wanted), ...only('+', wanted, old)];
 }
@@ -56,7 +62,7 @@ export class Plan {
   async addFile(
     name: string,
     content: string | Buffer,
-    { isSecret = false, reader, showsLines = false }: FileOptions = {},
+    { isSecret = false, reader, show }: FileOptions = {},
   ): Promise<boolean> {
     const before = await readIfPresent(name);
     if (before?.equals(Buffer.from(content)) === true) return false;
@@ -85,7 +91,7 @@ export class Plan {
       await writeAtomically(path, content, { mode, owner });
     };
     const text = old === undefined ? `create ${path}` : `update ${path} (backup: ${backup})`;
-    const lines = showsLines ? changedLines(before ?? '', content) : [];
+    const lines = show === undefined ? [] : changedLines(before ?? '', content, show);
     this.steps.push({ text: [text, ...lines].join('\n'), apply: () => onPath(path, write) });
     return true;
   }

@@ -8,14 +8,17 @@ interface Syntax {
   readonly separator: string;
   /** The section of an INI file that has the settings. */
   readonly section?: string;
+  /** The key that a line sets, for a file in which keys have several names. */
+  readonly keyOf?: (line: string) => string;
 }
 
 /** Sets keys in a file of `key = value` lines. Other lines keep their bytes, except for a byte order mark and UTF-16. */
 export function withSettings(
   file: Buffer | undefined,
   settings: Settings,
-  { separator, section }: Syntax,
+  { separator, section, keyOf }: Syntax,
 ): Buffer {
+  if (file !== undefined && Object.keys(settings).length === 0) return file;
   // Latin-1 maps each byte to one character, so comments in any encoding survive.
   const text = utf8Of(file ?? Buffer.alloc(0)).toString('latin1');
   const newline = text.includes('\r\n') ? '\r\n' : '\n';
@@ -31,7 +34,7 @@ export function withSettings(
   for (const line of text.match(/[^\n]*\n|[^\n]+/g) ?? []) {
     if (section !== undefined) current = /^\s*\[([^\]]*)\]/.exec(line)?.[1] ?? current;
     const [name = '', ...value] = line.split('=');
-    const spelling = name.trim().replace(/\s+/g, ' ');
+    const spelling = keyOf?.(line) ?? name.trim().replace(/\s+/g, ' ');
     const key = Object.keys(settings).find((one) => one.toLowerCase() === spelling.toLowerCase());
     if (current !== section || key === undefined) lines.push(line);
     else if (unseen.delete(key)) {
