@@ -44,6 +44,7 @@ void describe(
       await bed.hold(IS_FULL ? {} : QUICK);
       const first = await memberInUse(bed);
       for (const [turn, outageMs] of [70_000, 40_000, 40_000].entries()) {
+        await bed.renewed(); // so that the next renewal meets the refusal, and none is under way
         const heal = await FAULTS.reboot(bed, (first + turn) % 3);
         await bed.holdFor(IS_FULL ? outageMs : 500);
         await bed.renewed();

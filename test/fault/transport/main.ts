@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import { removeStaleNamespaces } from '../network.ts';
 import { generate, runSequence } from './sequence.ts';
@@ -39,7 +40,8 @@ async function runSeed(seed) {
   } catch (error) {
     counts.failed += 1;
     const replay = `npm run faults:transport -- --replay ${seed}`;
-    console.log([`FAILED ${title}: ${error.message}`, replay, ...notes].join('\n  '));
+    const load = `load average ${loadavg()[0].toFixed(1)}; a holder that gets no processor fails, too`;
+    console.log([`FAILED ${title}: ${error.message}`, replay, load, ...notes].join('\n  '));
   }
 }
 
