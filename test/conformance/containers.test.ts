@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
-import { hang, withFuseOn } from '../support/fuse.ts';
+import { hang, NEEDS_FUSE, withFuseOn } from '../support/fuse.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { addLogins, ROOT } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
-import { inPidNamespace } from '../support/namespaces.ts';
+import { inOwnMounts, inPidNamespace } from '../support/namespaces.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 import { waitFor } from '../support/wait.ts';
@@ -26,40 +26,48 @@ async function twoTtl() {
 }
 
 void describe('in a container', { concurrency: 3 }, () => {
-  test('an lxcfs that hangs on /proc/uptime: a frozen helper is killed before its lease ends', async () => {
-    const pidFile = join(folder, 'lxcfs-1');
-    await using bench = await LockBench.alone({ lock_ttl: TTL_S }, withFuseOn('/proc/uptime', pidFile));
-    const holder = await bench.hold();
-    const lease = (await bench.key())?.leaseHex ?? '';
-    await hang(pidFile);
-    await twoTtl();
-    assert.match(holder.stderr, /\[warn-uptime\]$/m);
-    assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
-    holder.signal('SIGSTOP');
-    await holder.endOfFile(TTL_S * 1_000);
-    assert.ok(
-      (await bench.cluster.leases()).includes(lease),
-      'the lease lives on when CTDB sees end of file',
-    );
-    assert.equal((await holder.exited()).signal, 'SIGKILL');
-  });
+  test(
+    'an lxcfs that hangs on /proc/uptime: a frozen helper is killed before its lease ends',
+    NEEDS_FUSE,
+    async () => {
+      const pidFile = join(folder, 'lxcfs-1');
+      await using bench = await LockBench.alone({ lock_ttl: TTL_S }, withFuseOn('/proc/uptime', pidFile));
+      const holder = await bench.hold();
+      const lease = (await bench.key())?.leaseHex ?? '';
+      await hang(pidFile);
+      await twoTtl();
+      assert.match(holder.stderr, /\[warn-uptime\]$/m);
+      assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
+      holder.signal('SIGSTOP');
+      await holder.endOfFile(TTL_S * 1_000);
+      assert.ok(
+        (await bench.cluster.leases()).includes(lease),
+        'the lease lives on when CTDB sees end of file',
+      );
+      assert.equal((await holder.exited()).signal, 'SIGKILL');
+    },
+  );
 
-  test('an lxcfs that hangs on /proc/uptime: a helper whose etcd is silent ends by its deadline', async () => {
-    const pidFile = join(folder, 'lxcfs-2');
-    await using bench = await LockBench.alone({ lock_ttl: TTL_S }, withFuseOn('/proc/uptime', pidFile));
-    await using proxy = await TcpProxy.start(bench.cluster.hosts);
-    await bench.configure({ hosts: proxy.endpoint });
-    const holder = await bench.hold();
-    const lease = (await bench.key())?.leaseHex ?? '';
-    await hang(pidFile);
-    proxy.blackHole();
-    await holder.endOfFile(TTL_S * 1_000);
-    assert.ok(
-      (await bench.cluster.leases()).includes(lease),
-      'the lease lives on when CTDB sees end of file',
-    );
-    assert.equal((await holder.exited()).status, 4);
-  });
+  test(
+    'an lxcfs that hangs on /proc/uptime: a helper whose etcd is silent ends by its deadline',
+    NEEDS_FUSE,
+    async () => {
+      const pidFile = join(folder, 'lxcfs-2');
+      await using bench = await LockBench.alone({ lock_ttl: TTL_S }, withFuseOn('/proc/uptime', pidFile));
+      await using proxy = await TcpProxy.start(bench.cluster.hosts);
+      await bench.configure({ hosts: proxy.endpoint });
+      const holder = await bench.hold();
+      const lease = (await bench.key())?.leaseHex ?? '';
+      await hang(pidFile);
+      proxy.blackHole();
+      await holder.endOfFile(TTL_S * 1_000);
+      assert.ok(
+        (await bench.cluster.leases()).includes(lease),
+        'the lease lives on when CTDB sees end of file',
+      );
+      assert.equal((await holder.exited()).status, 4);
+    },
+  );
 
   test('a /proc of another pid namespace: a living holder is not taken for dead', async () => {
     await using bench = await LockBench.alone({}, inPidNamespace('asChildWithForeignProc'));
@@ -74,22 +82,19 @@ void describe('in a container', { concurrency: 3 }, () => {
     assert.equal((await holder.release()).status, 0);
   });
 
-  test('ProcSubset=pid: the lock works, and the holder says what it cannot do', async () => {
-    const subset = [
-      'unshare',
-      '--mount',
-      'sh',
-      '-c',
-      'mount -t proc -o subset=pid proc /proc && exec "$@"',
-      'sh',
-    ];
-    await using bench = await LockBench.alone({}, subset);
-    const holder = await bench.hold();
-    await waitFor('the warnings', () => holder.stderr.includes('[warn-uptime]'));
-    assert.match(holder.stderr, /ProcSubset.*\[warn-proc\]$/m);
-    assert.equal(await (await bench.run()).answer(), '1');
-    assert.equal((await holder.release()).status, 0);
-  });
+  test(
+    'ProcSubset=pid: the lock works, and the holder says what it cannot do',
+    { skip: process.getuid() !== 0 && 'needs root' },
+    async () => {
+      const subset = inOwnMounts('mount -t proc -o subset=pid proc /proc');
+      await using bench = await LockBench.alone({}, subset);
+      const holder = await bench.hold();
+      await waitFor('the warnings', () => holder.stderr.includes('[warn-uptime]'));
+      assert.match(holder.stderr, /ProcSubset.*\[warn-proc\]$/m);
+      assert.equal(await (await bench.run()).answer(), '1');
+      assert.equal((await holder.release()).status, 0);
+    },
+  );
 
   test('a parent that is PID 1 and reads the answer is a parent', async () => {
     await using bench = await LockBench.alone({}, inPidNamespace('asInit'));
@@ -100,41 +105,45 @@ void describe('in a container', { concurrency: 3 }, () => {
     assert.deepEqual([holder.stderr, await bench.leftovers()], ['', []]);
   });
 
-  test('a ca_cert and a password_file that hang under a holder, which must connect and log in again, cost it nothing', async () => {
-    const authority = await Authority.make(folder, 'authority');
-    const tls = { caFile: authority.certFile, ...(await authority.issue()) };
-    await using secure = await EtcdCluster.start({ tls });
-    await addLogins(secure);
-    const directory = join(folder, 'hung-while-holding');
-    mkdirSync(directory);
-    const [caFile, passwordFile] = [join(directory, 'ca.pem'), join(directory, 'password')];
-    copyFileSync(authority.certFile, caFile);
-    writeFileSync(passwordFile, 'sambapw\n', { mode: 0o600 });
-    const pidFiles = [join(folder, 'hung-ca'), join(folder, 'hung-password')];
-    const wrap = [...withFuseOn(caFile, pidFiles[0]), ...withFuseOn(passwordFile, pidFiles[1])];
-    await using proxy = await TcpProxy.start(secure.member(0).endpoint);
-    await using base = await HelperBase.make(
-      {
-        hosts: `https://${proxy.endpoint}`,
-        netbios_name: 'HUNG',
-        ca_cert: caFile,
-        username: 'samba',
-        password_file: passwordFile,
-        lock_ttl: TTL_S,
-      },
-      wrap,
-    );
-    const holder = await base.hold({ args: ['-vv'] });
-    for (const pidFile of pidFiles) await hang(pidFile);
-    for (let round = 0; round < 3; round += 1) {
-      // A change of roles ends all tokens.
-      await secure.etcdctl(['role', 'add', `role${round}`], ROOT);
-      proxy.cut();
-      await twoTtl();
-      assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
-    }
-    assert.equal((await holder.release()).status, 0);
-  });
+  test(
+    'a ca_cert and a password_file that hang under a holder, which must connect and log in again, cost it nothing',
+    NEEDS_FUSE,
+    async () => {
+      const authority = await Authority.make(folder, 'authority');
+      const tls = { caFile: authority.certFile, ...(await authority.issue()) };
+      await using secure = await EtcdCluster.start({ tls });
+      await addLogins(secure);
+      const directory = join(folder, 'hung-while-holding');
+      mkdirSync(directory);
+      const [caFile, passwordFile] = [join(directory, 'ca.pem'), join(directory, 'password')];
+      copyFileSync(authority.certFile, caFile);
+      writeFileSync(passwordFile, 'sambapw\n', { mode: 0o600 });
+      const pidFiles = [join(folder, 'hung-ca'), join(folder, 'hung-password')];
+      const wrap = [...withFuseOn(caFile, pidFiles[0]), ...withFuseOn(passwordFile, pidFiles[1])];
+      await using proxy = await TcpProxy.start(secure.member(0).endpoint);
+      await using base = await HelperBase.make(
+        {
+          hosts: `https://${proxy.endpoint}`,
+          netbios_name: 'HUNG',
+          ca_cert: caFile,
+          username: 'samba',
+          password_file: passwordFile,
+          lock_ttl: TTL_S,
+        },
+        wrap,
+      );
+      const holder = await base.hold({ args: ['-vv'] });
+      for (const pidFile of pidFiles) await hang(pidFile);
+      for (let round = 0; round < 3; round += 1) {
+        // A change of roles ends all tokens.
+        await secure.etcdctl(['role', 'add', `role${round}`], ROOT);
+        proxy.cut();
+        await twoTtl();
+        assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
+      }
+      assert.equal((await holder.release()).status, 0);
+    },
+  );
 });
 
 for (const [what, settings] of [
@@ -142,7 +151,7 @@ for (const [what, settings] of [
   ['a ca_cert', (path) => ({ ca_cert: path, protocol: 'https' })],
   ['a password_file', (path) => ({ password_file: path, username: 'samba' })],
 ]) {
-  test(`${what} whose file system hangs is named within 4 s, and the process ends`, async () => {
+  test(`${what} whose file system hangs is named within 4 s, and the process ends`, NEEDS_FUSE, async () => {
     const path = join(folder, `hung-file-${what.split(' ')[1]}`);
     writeFileSync(path, '', { mode: 0o600 });
     const own = { hosts: '127.0.0.1:1', netbios_name: 'HUNG', ...settings?.(path) };

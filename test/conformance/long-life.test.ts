@@ -8,7 +8,7 @@ import { LOOK_MS } from '../../src/etcd/file-watch.ts';
 import { Authority, joinFiles, replaceFile } from '../support/certificates.ts';
 import { EtcdCluster, etcdPackageVersion } from '../support/etcd-cluster.ts';
 import { ADDED_RELEASES, DEFAULT_RELEASE, LATEST_RELEASE } from '../support/etcd-programs.ts';
-import { hang, withFuseOn } from '../support/fuse.ts';
+import { hang, NEEDS_FUSE, withFuseOn } from '../support/fuse.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import {
   addLogins,
@@ -171,23 +171,27 @@ void describe('a holder', { concurrency: true }, () => {
     assert.deepEqual(await bench.leftovers(), []);
   });
 
-  test('whose password file is on a file system that hangs goes on, and ends when it is told to', async () => {
-    const path = join(await temporaryDirectory('hung'), 'password');
-    await writeFile(path, 'secret', { mode: 0o600 });
-    const login = { username: 'samba', password_file: path };
-    await using bench = await LockBench.alone(login, withFuseOn(path, `${path}.pid`));
-    const holder = await bench.hold();
-    await hang(`${path}.pid`);
-    const fromMs = performance.now();
-    await waitFor('the next look at the files', () => performance.now() > fromMs + LOOK_MS + 1_000, {
-      withinMs: 2 * LOOK_MS,
-      everyMs: 100,
-    });
-    assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
-    const askedAtMs = performance.now();
-    holder.signal('SIGTERM');
-    await holder.exited();
-    assert.ok(performance.now() - askedAtMs < 3_000, `${performance.now() - askedAtMs} ms`);
-    assert.deepEqual(await bench.leftovers(), []);
-  });
+  test(
+    'whose password file is on a file system that hangs goes on, and ends when it is told to',
+    NEEDS_FUSE,
+    async () => {
+      const path = join(await temporaryDirectory('hung'), 'password');
+      await writeFile(path, 'secret', { mode: 0o600 });
+      const login = { username: 'samba', password_file: path };
+      await using bench = await LockBench.alone(login, withFuseOn(path, `${path}.pid`));
+      const holder = await bench.hold();
+      await hang(`${path}.pid`);
+      const fromMs = performance.now();
+      await waitFor('the next look at the files', () => performance.now() > fromMs + LOOK_MS + 1_000, {
+        withinMs: 2 * LOOK_MS,
+        everyMs: 100,
+      });
+      assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
+      const askedAtMs = performance.now();
+      holder.signal('SIGTERM');
+      await holder.exited();
+      assert.ok(performance.now() - askedAtMs < 3_000, `${performance.now() - askedAtMs} ms`);
+      assert.deepEqual(await bench.leftovers(), []);
+    },
+  );
 });

@@ -43,17 +43,21 @@ void describe('two nodes', () => {
     }
   });
 
-  test('that are clones with one boot ID: the dead holder of one is not judged by the other', async () => {
-    const settings = { hosts: clusters[0].hosts, netbios_name: 'CLONES' };
-    await using first = await HelperBase.make(settings, onHost('fs1'));
-    await using clone = await HelperBase.make(settings, onHost('fs2'));
-    const holder = await first.hold();
-    process.kill(holder.pid, 'SIGKILL');
-    await holder.exited();
-    const contender = await clone.run();
-    assert.equal(await contender.answer(), '1', contender.stderr);
-    await (await first.hold()).release();
-  });
+  test(
+    'that are clones with one boot ID: the dead holder of one is not judged by the other',
+    { skip: process.getuid() !== 0 && 'needs root' },
+    async () => {
+      const settings = { hosts: clusters[0].hosts, netbios_name: 'CLONES' };
+      await using first = await HelperBase.make(settings, onHost('fs1'));
+      await using clone = await HelperBase.make(settings, onHost('fs2'));
+      const holder = await first.hold();
+      process.kill(holder.pid, 'SIGKILL');
+      await holder.exited();
+      const contender = await clone.run();
+      assert.equal(await contender.answer(), '1', contender.stderr);
+      await (await first.hold()).release();
+    },
+  );
 });
 
 test('a key that somebody has put again, which takes its lease away, goes with its holder', async () => {

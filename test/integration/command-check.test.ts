@@ -315,7 +315,9 @@ void describe('a cluster with TLS and logins', () => {
     ],
   ]) {
     test(`broken: ${what}; said: ${id ?? 'all is well'}`, async () => {
-      const json = await check(await CheckedNode.make({ ...sound, ...settings() }));
+      const json = await check(
+        await CheckedNode.make({ ...sound, accept_warnings: 'version-bug', ...settings() }),
+      );
       const problems = json.results.filter(({ verdict }) => verdict === 'problem');
       if (id === undefined) {
         assert.equal(json.verdict, 'ok', JSON.stringify(json.results));

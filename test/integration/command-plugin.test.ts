@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { runAdmin } from '../support/admin-command.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
-import { LATEST_RELEASE } from '../support/etcd-programs.ts';
+import { LATEST_RELEASE, needsRelease } from '../support/etcd-programs.ts';
 import { counterOf } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
@@ -30,7 +30,7 @@ async function plugin(bench, ...args) {
   return { status, text, numbers: new Map(numbers.map((one) => one.split('=', 2))) };
 }
 
-void describe('check --plugin, on three members', () => {
+void describe('check --plugin, on three members', needsRelease('3.5-forky'), () => {
   // One without a known bug that is worth a warning.
   const cluster = EtcdCluster.forSuite({ release: LATEST_RELEASE, members: 3 });
 

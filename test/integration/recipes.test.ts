@@ -36,7 +36,7 @@ function shell(script) {
 
 async function checkWith(config, cluster) {
   const file = join(directory, 'etcd');
-  await writeFile(file, here(config, cluster));
+  await writeFile(file, `${here(config, cluster)}\naccept_warnings = version-bug\n`);
   const { status, stdout, stderr } = await runAdmin(['check', '-c', file], { PATH: '/usr/bin:/bin' });
   assert.equal(stderr, '');
   assert.equal(status, 0, stdout);

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { inOwnMounts } from './namespaces.ts';
@@ -5,6 +6,9 @@ import { processState } from './processes.ts';
 import { waitFor } from './wait.ts';
 
 const PROGRAM = fileURLToPath(new URL('./fuse-stand-in.py', import.meta.url));
+
+/** Options of a test that list it as not run where this user has no FUSE. */
+export const NEEDS_FUSE = { skip: spawnSync('test', ['-w', '/dev/fuse']).status !== 0 && 'needs /dev/fuse' };
 
 /** A command in front of another that gives it a file or directory `path` that a FUSE program serves. */
 export function withFuseOn(path, pidFile) {
