@@ -27,6 +27,7 @@ const TOOK = /^Took cluster lock/;
 
 // Isolated, without the lock and still leader in its own eyes, a node bans itself.
 const CUT_OFF = [
+  /cannot reach nodes \d, \d.*\[fence-no-etcd\]/,
   /High RECLOCK latency/,
   /Unable to take cluster lock - (timeout|unknown error)/,
   /^node (\d): Banning node \1 /,
@@ -116,7 +117,7 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
     // 9 s for the lease, 0.5 s until etcd notices its end, 5 s from CTDB's last try to its next, and 1.5 s for that try: an
     // attempt on a member whose disk is busy.
     { name: 'leader dies', seconds: 16, limitS: 16 },
-    // The others miss it after 29 s. Without the lock, and still leader in its own eyes, the node bans itself.
+    // The others miss it after 29 s. The node fences itself before that.
     { name: 'leader is cut off', seconds: 45, limitS: 45, except: CUT_OFF },
     // Without another round of CTDB, which is 5 s.
     { name: 'helper gets SIGKILL', seconds: 0, limitS: 4.5 },
