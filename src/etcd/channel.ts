@@ -102,6 +102,7 @@ export class Channel {
     } finally {
       this.#calls.delete(reject);
       signal?.removeEventListener('abort', onAbort);
+      this.#closeIfAbandoned();
     }
   }
 
@@ -129,6 +130,11 @@ export class Channel {
     return this.#client.getChannel().getConnectivityState(false);
   }
 
+  /** After a failed dial that no call waits for, grpc-js would go on dialing. */
+  #closeIfAbandoned(): void {
+    if (this.#calls.size === 0 && this.#state === connectivityState.TRANSIENT_FAILURE) this.close();
+  }
+
   /**
    * Connects, and closes the channel when the connection breaks or the member sends GOAWAY. grpc-js would keep a watch
    * open after GOAWAY, and etcd 3.5.30 waits 7 s for it before it shuts down.
@@ -140,7 +146,10 @@ export class Channel {
         channel.watchConnectivityState(this.#state, Infinity, resolve);
       });
     channel.getConnectivityState(true);
-    while (this.isOpen && !this.isConnected) await stateChange();
+    while (this.isOpen && !this.isConnected) {
+      await stateChange();
+      this.#closeIfAbandoned();
+    }
     clearTimeout(this.#dialTimer);
     if (this.isConnected) await stateChange();
     this.close();

@@ -162,6 +162,19 @@ void describe('a connection', () => {
     await member.readKey(KEY, withinMs());
   });
 
+  test('that fails while no call waits for it is not dialed again', async () => {
+    let dials = 0;
+    await using server = createServer((socket) => {
+      dials += 1;
+      socket.destroy();
+    }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    using member = await reach(`127.0.0.1:${server.address().port}`);
+    member.connect();
+    await waitFor('the first dial', () => dials > 0);
+    await assert.rejects(waitFor('another dial', () => dials > 1, { withinMs: 500 }));
+  });
+
   for (const secure of [false, true]) {
     test(`to a port where nobody says a word${secure ? ' (TLS)' : ''} leaves no socket`, async () => {
       const accepted = new Set();
