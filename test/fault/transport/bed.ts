@@ -72,22 +72,26 @@ export class Bed extends AsyncDisposableStack {
   /** Lets time pass, in which the lock must be kept and no endpoint may have more than two sockets. */
   async holdFor(durationMs) {
     for (const endMs = performance.now() + durationMs; performance.now() < endMs; await delay(100)) {
-      for (const [port, { length }] of Map.groupBy(this.sockets(), ({ remotePort }) => remotePort))
-        assert.ok(length <= 2, `${length} sockets to port ${port}`);
+      for (const sockets of Map.groupBy(this.sockets(), ({ remotePort }) => remotePort).values())
+        assert.ok(sockets.length <= 2, `too many sockets: ${JSON.stringify(sockets)}`);
     }
   }
 
   /** The holder's TCP sockets. Nothing else runs on its node. */
   sockets() {
     const portOf = (address) => parseInt(address.split(':')[1], 16);
-    return this.#readNet('tcp')
-      .slice(1)
-      .filter((fields) => fields[9] !== '0') // the inode; 0 after close(2)
-      .map(([, local, remote, state]) => ({
-        localPort: portOf(local),
-        remotePort: portOf(remote),
-        isDialing: state === '02',
-      }));
+    // The kernel repeats rows when its table changes during the read. A closed socket has inode 0.
+    const byInode = new Map(
+      this.#readNet('tcp')
+        .slice(1)
+        .map((fields) => [fields[9], fields]),
+    );
+    byInode.delete('0');
+    return [...byInode.values()].map(([, local, remote, state]) => ({
+      localPort: portOf(local),
+      remotePort: portOf(remote),
+      isDialing: state === '02',
+    }));
   }
 
   /** How many connections the holder tries to open while it holds the lock for that long. */

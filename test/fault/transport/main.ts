@@ -8,7 +8,7 @@ const USAGE = `Usage: npm run faults:transport -- [OPTIONS]
 
 Runs generated sequences of faults on the endpoints of a holder: the packed binary, or the one that CTDB_HELPER names,
 with three real members. The lock must be kept while a quorum is reachable. After healing, each endpoint alone must carry
-it within 2 s, and the holder must have no more sockets than at first. Needs root.
+it within 2 s, and the holder must be back at one socket per endpoint. Needs root.
 
   --minutes M  start sequences for so long (1.5); each takes about half a minute
   --seed S     seed of the first sequence (1)

@@ -65,14 +65,16 @@ export async function runSequence({ setUp, steps, aloneOrder }, note) {
       .forEach((line) => note(`helper: ${line}`)),
   );
   await bed.renewed();
-  const firstCount = bed.sockets().length;
   for (const step of steps) {
     note(JSON.stringify(step));
     await runStep(bed, step);
   }
   note('all healed');
-  const assertSockets = () =>
-    assert.ok(bed.sockets().length <= firstCount, `more than ${firstCount} sockets`);
+  // As at the start: one for each endpoint, unless another one has outrun it.
+  const assertSockets = () => {
+    const ports = bed.sockets().map(({ remotePort }) => remotePort);
+    assert.equal(ports.length, new Set(ports).size, `sockets to the ports ${ports.join()}`);
+  };
   await bed.renewed();
   assertSockets();
   for (const alone of aloneOrder) {
