@@ -71,7 +71,9 @@ export class Bed extends AsyncDisposableStack {
 
   /** Lets time pass, in which the lock must be kept and no endpoint may have more than two sockets. */
   async holdFor(durationMs) {
-    for (const endMs = performance.now() + durationMs; performance.now() < endMs; await delay(100)) {
+    for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
+      // Not more often: a read of /proc/net/tcp takes 8 ms, in the process that runs the relays.
+      await delay(Math.min(1_000, Math.max(0, endMs - performance.now())));
       for (const sockets of Map.groupBy(this.sockets(), ({ remotePort }) => remotePort).values())
         assert.ok(sockets.length <= 2, `too many sockets: ${JSON.stringify(sockets)}`);
     }
