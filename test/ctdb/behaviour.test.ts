@@ -119,6 +119,13 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
     { name: 'leader dies', seconds: 16, limitS: 16 },
     // The others miss it after 29 s. The node fences itself before that.
     { name: 'leader is cut off', seconds: 45, limitS: 45, except: CUT_OFF },
+    // The holder releases the lock. When ctdbd wakes, CTDB or the fence bans its node.
+    {
+      name: 'leader has ctdbd frozen',
+      seconds: 40,
+      limitS: 45,
+      except: [...CUT_OFF, /\[fence-other-side\]/],
+    },
     // Without another round of CTDB, which is 5 s.
     { name: 'helper gets SIGKILL', seconds: 0, limitS: 4.5 },
     { name: 'helper gets SIGTERM', seconds: 0, limitS: 4.5 },
@@ -129,14 +136,14 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
       assert.ok(leaderS < limitS, `${leaderS} s`);
       assert.deepEqual(scene.doubleClaims(), []);
       await settle(...except);
-      if (!name.startsWith('helper')) assert.notEqual(leader, old);
+      // A ctdbd that wakes can cause a second election, which any node may win.
+      if (!/^helper|frozen/.test(name)) assert.notEqual(leader, old);
     });
   }
 
   for (const { name, seconds, except = [] } of [
     // The helper goes on holding, and the others get contention.
     { name: 'leader has ctdbd frozen', seconds: 10 },
-    { name: 'leader has ctdbd frozen', seconds: 40 },
     { name: 'other is cut off', seconds: 45, except: CUT_OFF },
   ]) {
     void it(`keeps its lock: ${name} for ${seconds} s`, async () => {
