@@ -24,6 +24,7 @@ import type { Member } from './cluster/member.ts';
 import { Members } from './cluster/members.ts';
 import { lockDirectory } from './lock/lock-key.ts';
 import { makeRealClock, uptimeReader } from './process/real-clock.ts';
+import { startProbeShell } from './process/probe-shell.ts';
 import { makeRunCommand } from './process/run-command.ts';
 import { endProcess } from './process/end-process.ts';
 import { terminationSignal } from './process/termination.ts';
@@ -115,8 +116,10 @@ export async function helpCtdb(
       ),
       findV2Holder: async (byMs) => lookForV2Lock(await found, await name, { clock, log }, byMs),
       fence,
-      untilLeaderless: recoverd && ((signal) => untilLeaderless(runForCtdb, clock, signal)),
-      untilCtdbdHangs: recoverd && ((signal) => untilCtdbdHangs(runForCtdb, clock, signal)),
+      untilLeaderless:
+        recoverd && ((signal) => untilLeaderless(startProbeShell(recoverd.env, signal), clock, signal)),
+      untilCtdbdHangs:
+        recoverd && ((signal) => untilCtdbdHangs(startProbeShell(recoverd.env, signal), clock, signal)),
       watchdog: config.watchdog ? makeWatchdog(clock, log) : NO_WATCHDOG,
     },
   );

@@ -103,6 +103,9 @@ async function answerAndHold(
   // lease.
   const holding = deadline.hasPassed() ? undefined : hold(held, deadline, provenAtMs, tools);
   holding?.catch(() => undefined); // awaited below, unless the lock is released before
+  // Nobody else can take the lock before the margin after the deadline is over. The fence may spend half of it on etcd.
+  const halfMarginMs = timing.marginMs(timing.ttlMs) / 2;
+  if (holding !== undefined) fence?.arm(halfMarginMs); // before the byte, because a holder must not fork
   // The wall clock shows a pause of the machine that the monotonic clock missed. The deadline is checked last, just
   // before the byte.
   const hasJumped = holding !== undefined && wallClockWatch.hasJumped();
@@ -119,9 +122,6 @@ async function answerAndHold(
     await release.run();
     return EXIT.released;
   }
-  // Nobody else can take the lock before the margin after the deadline is over. The fence may spend half of it on etcd.
-  const halfMarginMs = timing.marginMs(timing.ttlMs) / 2;
-  fence?.arm(halfMarginMs);
   log.info('info-took', `Took lock ${held.key}, create revision ${held.createRevision.toString()}`);
   warnOfRaisedTtl(session.grantedTtlMs, tools);
   const stopWatching = tools.startWatches?.();

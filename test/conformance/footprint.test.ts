@@ -10,6 +10,7 @@ import { runChecked } from '../support/processes.ts';
 /** All that a take, a renewal and a release may open, and who wants it. */
 const MAY_OPEN = [
   ['the look at what of /proc may be believed', /^\/proc\/self\/(status|mountinfo)$/],
+  ['the name of its parent, which tells whether CTDB started it', /^\/proc\/\d+\/comm$/],
   ['the look at whether the watchdog is stopped', /^\/proc\/\d+\/stat$/],
   [
     'the loader',
@@ -81,7 +82,8 @@ test('one take, one renewal and one release open nothing and connect to nothing 
         return Number(port) !== cluster.member(0).clientPort && !rest.includes('/var/run/nscd/socket');
       }
       case 'execve':
-        return ![helperProgram(), '/bin/bash'].includes(path);
+        // The endpoint is on loopback, so `ctdb` is asked for the nodes.
+        return ![helperProgram(), '/bin/bash', '/usr/bin/timeout'].includes(path) && !path.endsWith('/ctdb');
       case 'write':
         return false;
       case 'bind':

@@ -11,7 +11,7 @@ for (const [name, happen, timeoutMs, errorIds] of [
   ['after SIGTERM, with the rest of the lease', (stage) => stage.termination.abort(), 8_250, []],
   ['when the recovery daemon has died', (stage) => (stage.parentPid = 1), 7_750, ['lost-parent']],
 ])
-  test(`the fence is armed after the 0, and starts after the claim has ended: ${name}`, async () => {
+  test(`the fence is armed before the 0, and starts after the claim has ended: ${name}`, async () => {
     const { stage, etcd } = newStage();
     const { clock, stdout } = stage;
     stage.serveAll(etcd.serve);
@@ -23,7 +23,7 @@ for (const [name, happen, timeoutMs, errorIds] of [
     await clock.advance(0);
     happen(stage);
     await clock.advance(9_000);
-    assert.deepEqual(stdout, ['0', 'arm 750', 'closed', `start ${timeoutMs}`]);
+    assert.deepEqual(stdout, ['arm 750', '0', 'closed', `start ${timeoutMs}`]);
     assert.deepEqual(stage.errorIds, errorIds);
     assert.equal(stage.fed.at(-1), 'release');
   });
