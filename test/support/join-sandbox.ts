@@ -23,9 +23,12 @@ esac`,
   'ctdb-config': `sed -n "/^\\[[^]]*$/q; s/^\\s*$3 = //p" "\${CTDB_BASE:-/etc/ctdb}/ctdb.conf"`,
 };
 
-const SET_UP = `for d in /etc /var /usr/libexec; do
-  mkdir -p upper$d work$d
-  mount -t overlay -o lowerdir=$d,upperdir=$PWD/upper$d,workdir=$PWD/work$d overlay $d
+// The layers are in memory: in a container /tmp is an overlay itself, which cannot be an upper layer.
+const SET_UP = `mkdir layers
+mount -t tmpfs tmpfs layers
+for d in /etc /var /usr/libexec; do
+  mkdir -p layers/upper$d layers/work$d
+  mount -t overlay -o lowerdir=$d,upperdir=$PWD/layers/upper$d,workdir=$PWD/layers/work$d overlay $d
 done
 mount -t tmpfs tmpfs /run
 rm -rf /etc/ctdb /etc/ctdb-etcd /var/lib/ctdb-etcd /usr/libexec/ctdb
@@ -67,7 +70,7 @@ export async function makeSandbox(address) {
     try: attempt,
     run: must,
     /** Mode, owner and checksum of every file that was written below /etc. */
-    files: () => must("find upper/etc -type f -printf '%m %u:%g ' -exec md5sum {} ';' | sort -k4"),
+    files: () => must("find layers/upper/etc -type f -printf '%m %u:%g ' -exec md5sum {} ';' | sort -k4"),
     [Symbol.dispose]: () => keeper.kill('SIGKILL'),
   };
 }
