@@ -12,7 +12,7 @@ const HEAD = `# Configuration of ctdb_etcd_lock, which holds CTDB's cluster lock
 # "ctdb_etcd_lock check". It prints the line that /etc/ctdb/ctdb.conf needs in
 # its section [cluster], the same on every node:
 #
-#   cluster lock = !/usr/libexec/ctdb/ctdb_etcd_lock --directory PATH --cluster-id ID
+#   cluster lock = !/usr/libexec/ctdb/ctdb_etcd_lock --directory ...
 `;
 
 const LEGACY_HEAD = `# The keys below come from python-etcd. The helper accepts them and ignores
