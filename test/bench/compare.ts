@@ -172,6 +172,7 @@ ${loadBefore.toFixed(1)} before. Compare the ratios: the other figures differ fr
 Each helper runs in the same root of Debian 12, with the environment that CTDB gives, under a parent that acts as CTDB does.
 Each has one member of etcd 3.4 for itself, with API v2, which the Python helper needs. That helper is the one of Debian's package \`ctdb\`,
 with the packages that it recommends. A variable whose name begins with \`NODE_\` or \`UV_\` makes this helper start twice, so none is set.
+Not included: under a real CTDB, a holder also has three shells, for the fence and the probes, and runs CTDB’s tool every 3 s.
 `;
 process.stdout.write(page);
 if (values.publish) writeFileSync(PAGE, page);
