@@ -12,7 +12,8 @@ const BUSY_THREADS = ['GetAddrInfoReqWrap', 'FSReqCallback', 'FSReqPromise'];
 /**
  * Ends the process at once. `exit` waits for the runtime's threads. A look-up that DNS does not answer keeps a thread
  * busy until all name servers have been tried, and a file system that hangs keeps one until it answers. Both can take
- * longer than the helper may take to end. Executing another program instead waits for no thread.
+ * longer than the helper may take to end. Executing another program instead waits for no thread. That program has
+ * no signal handler, so CTDB's SIGTERM after the answer can replace the status, which CTDB does not read.
  */
 export function endProcess(self: NodeJS.Process, status: number): never {
   const isBusy = self.getActiveResourcesInfo().some((resource) => BUSY_THREADS.includes(resource));

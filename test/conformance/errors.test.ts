@@ -73,8 +73,7 @@ void describe('an error', () => {
     for (let round = 0; round < 10; round += 1) {
       const helper = await bench.run();
       assert.equal(await helper.answer(), '3');
-      const exit = await helper.exited();
-      assert.ok(exit.status === 3 || exit.signal === 'SIGTERM', JSON.stringify(exit));
+      assert.equal((await helper.exited()).signal, undefined, 'it has not crashed');
       assert.equal(helper.stderrLines.length, 1, `round ${round}`);
       assert.match(helper.stderr, /lock_ttl/);
     }

@@ -102,7 +102,7 @@ void describe('stdout and stderr', () => {
     const holder = await bench.hold();
     await bench.renewed();
     const contender = await bench.run({ autoTerm: false });
-    await contender.exited();
+    assert.equal((await contender.exited()).status, 1);
     await holder.release();
     assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
     assert.deepEqual([contender.bytes, contender.stderr], ['1', '']);
@@ -150,7 +150,7 @@ void describe('stdout and stderr', () => {
     const holder = await bench.hold({ args: ['-vvv'], stderr: 'full' });
     const lease = (await bench.key())?.leaseHex ?? '';
     for (let renewals = 0; renewals < 3; renewals += 1) await bench.renewed(lease);
-    const contender = await bench.run({ args: ['-vvv'], stderr: 'full' });
+    const contender = await bench.run({ args: ['-vvv'], stderr: 'full', autoTerm: false });
     assert.equal(await contender.answer(), '1');
     assert.equal((await contender.exited()).status, 1);
     const exit = await holder.release(2_500);

@@ -14,7 +14,7 @@ void describe('what CTDB sees of the helper', () => {
     await using bench = await LockBench.make(cluster);
     const story = new Story(bench);
     const first = await story.lock();
-    const second = await story.lock();
+    await story.lock();
     assert.equal(
       (await bench.leftovers()).length,
       2,
@@ -22,7 +22,6 @@ void describe('what CTDB sees of the helper', () => {
     );
     await first.unlock();
     assert.deepEqual(story.transcript, ['LOCK', 'CONTENTION', 'NOLOCK', 'UNLOCK']);
-    assert.equal(second.helper.exit?.status, 1);
     assert.deepEqual(await bench.leftovers(), []);
   });
 

@@ -235,7 +235,7 @@ export class CtdbNode {
     if (this.#isDead) this.#slay(helper); // it was being started as the node died
     void helper.exited(NEVER_MS).then(({ status, signal, atMs }) => {
       this.#running.delete(helper);
-      const end = `${name} exits: ${status ?? signal ?? 'unknown'} at ${Math.round(atMs - history.startedAtMs)} ms`;
+      const end = `${name} exits: ${status ?? signal ?? 'dismissed'} at ${Math.round(atMs - history.startedAtMs)} ms`;
       history.stderr.push({ helper: name, text: `${helper.stderr}${end}\n` });
     });
     attempt.answer = await helper.answer(ANSWER_LIMIT_MS).catch(() => undefined);

@@ -25,7 +25,8 @@ Events, `atMs` on the machine's monotonic clock:
   {"event": "eof", "id", "atMs"}                     end of file on the helper's stdout
   {"event": "stderr", "id", "text"}                  what one read(2) of the helper's stderr returned
   {"event": "signalled", "id", "atMs"}               a signal was sent to the helper; the time is just before
-  {"event": "exit", "id", "status"|"signal", "atMs"}
+  {"event": "exit", "id", "status"|"signal", "atMs"}  neither after the SIGTERM of "autoTerm", unless it crashed: that
+                                                     signal races with the exit, so a test of the status turns it off
 """
 
 import os
@@ -75,6 +76,7 @@ class Helper:
     def __init__(self, command):
         self.id = command["id"]
         self.auto_term = command.get("autoTerm", True)
+        self.dismissed = False
         self.exited = False
         answer_read, answer_write = os.pipe()
         # As in ctdbd: the log pipe's both ends, and more, have no close-on-exec and leak into the helper.
@@ -154,8 +156,8 @@ class Helper:
             return
         at = now_ms()
         emit(event="byte", id=self.id, byte=byte.decode("latin-1"), atMs=at, waitedMs=waited_ms(self.pid))
-        if byte != b"0" and self.auto_term:
-            self.auto_term = False
+        if byte != b"0" and self.auto_term and not self.dismissed:
+            self.dismissed = True
             self.signal(signal.SIGTERM)
 
     def on_stderr(self):
@@ -176,7 +178,9 @@ class Helper:
                 while fd in self.sources and select.select([fd], [], [], 0)[0]:
                     handler()
         self.drop(self.pidfd)
-        if os.WIFSIGNALED(status):
+        if self.dismissed and (os.WIFEXITED(status) or os.WTERMSIG(status) == signal.SIGTERM):
+            emit(event="exit", id=self.id, atMs=now_ms())
+        elif os.WIFSIGNALED(status):
             emit(event="exit", id=self.id, signal=signal.Signals(os.WTERMSIG(status)).name, atMs=now_ms())
         else:
             emit(event="exit", id=self.id, status=os.WEXITSTATUS(status), atMs=now_ms())
