@@ -1,13 +1,22 @@
 const BEGINS = /^Took cluster lock/;
 const ENDS = /^(Cluster lock helper terminated|Releasing cluster lock|monitor_cluster starting)/;
 
-/** All claims that the logs tell of, in order of their beginning. */
+// A node that lost the lock during a pause logs that within this time after it wakes.
+const WAKING_MS = 5_000;
+
+/**
+ * All claims that the logs tell of, in order of their beginning.
+ * @param deaths a pause is one with `wokeAtMs`; it ends a claim only if it cost the lock
+ */
 export function claimsOf(nodes, deaths) {
   return nodes
     .flatMap((node) => {
+      const logged = node.log.grep(ENDS).map(({ atMs }) => atMs);
+      const endsClaim = ({ atMs, wokeAtMs }) =>
+        wokeAtMs === undefined || logged.some((endMs) => atMs < endMs && endMs < wokeAtMs + WAKING_MS);
       const ends = [
-        ...node.log.grep(ENDS).map(({ atMs }) => atMs),
-        ...deaths.filter(({ pnn }) => pnn === node.pnn).map(({ atMs }) => atMs),
+        ...logged,
+        ...deaths.filter((death) => death.pnn === node.pnn && endsClaim(death)).map(({ atMs }) => atMs),
       ].sort((a, b) => a - b);
       return node.log.grep(BEGINS).map(({ atMs: fromMs }) => ({
         pnn: node.pnn,

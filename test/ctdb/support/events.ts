@@ -94,8 +94,9 @@ const NODE_EVENTS = {
       died(node, scene);
       signalAll(node, 'SIGSTOP');
     },
-    end: (node) => {
+    end: (node, { deaths }) => {
       signalAll(node, 'SIGCONT');
+      deaths.findLast(({ pnn }) => pnn === node.pnn).wokeAtMs = Date.now();
     },
   },
   'has ctdbd frozen': {
