@@ -19,6 +19,8 @@ import {
   SHORT_KEEPALIVE,
 } from './support/partition.ts';
 
+const BANS_ITSELF = /^Cluster lock not held - abort recovery, ban node/;
+
 const long = SHORT ? () => undefined : it;
 const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
 
@@ -33,6 +35,8 @@ class Partition {
   static async make(test, { tunables = {}, ...options } = {}) {
     const made = new Partition();
     made.test = test;
+    // Only a shortened keepalive can end between the holder's deadline and the fence's ban (docs/safety.md).
+    made.mayBanItself = 'KeepaliveLimit' in tunables;
     made.etcd = await startEtcd();
     made.ctdb = await CtdbCluster.start({
       etcd: made.etcd,
@@ -58,8 +62,8 @@ class Partition {
     this.judge = new Judge(ctdb);
   }
 
-  /** Only the other side serves files, and `nodes` were banned at most `withinMs` after its recovery, with one line. */
-  async assertFenced(nodes, id, withinMs, counted = this.ctdb.nodes) {
+  /** Only the other side serves files, and `nodes` were banned at most `withinMs` after its recovery. */
+  async assertStopped(nodes, withinMs) {
     const { ctdb, judge } = this;
     const side = ctdb.others(...nodes);
     const recovery = await judge.awaitLine(RECOVERED, side, 120_000);
@@ -71,9 +75,15 @@ class Partition {
       this.test.diagnostic(text);
       assert.ok(afterMs < withinMs, text);
     }
+  }
+
+  /** The same, and the fence has done it, with one line. */
+  async assertFenced(nodes, id, withinMs, counted = this.ctdb.nodes) {
+    await this.assertStopped(nodes, withinMs);
     assert.deepEqual(
-      judge.lines(FENCED, counted).map((line) => line.replace(/:.* \[/, ' [')),
+      this.judge.lines(FENCED, counted).map((line) => line.replace(/:.* \[/, ' [')),
       nodes.map(({ pnn }) => `node ${pnn} [${id}]`),
+      this.judge.lines(/\bban|\[(fence|lost)-|dead count/i).join('\n'),
     );
   }
 
@@ -99,13 +109,20 @@ class Partition {
 
 /** @param beforeEtcdMs how long the leader keeps etcd after it has lost the nodes */
 async function isolateLeader(partition, beforeEtcdMs = 0) {
-  const { ctdb, leader, others, judge } = partition;
+  const { ctdb, leader, others, judge, mayBanItself } = partition;
   await leader.cut('nodes');
   await delay(beforeEtcdMs);
   await leader.cut('etcd');
   // The others may stop first, while the leader still renews the lock.
   const counted = beforeEtcdMs > 0 ? [leader] : ctdb.nodes;
   await judge.awaitLine(/^Took cluster lock|lock taken successfully/, others, 120_000);
+  if (mayBanItself && judge.lines(BANS_ITSELF, [leader]).length > 0) {
+    partition.test.diagnostic('CTDB was quicker than the fence, with its own ban of 300 s');
+    await partition.assertStopped([leader], 0);
+    await leader.reconnect('nodes', 'etcd');
+    await ctdb.allOk(ctdb.nodes, { unban: true });
+    return;
+  }
   await partition.assertFenced([leader], 'fence-no-etcd', 0, counted);
   // The ban expires, and the node stays stopped.
   await judge.awaitLine(/^Banning timed out$/, [leader]);
@@ -202,16 +219,7 @@ long('an isolated leader stops first when it loses the lock during its own recov
   });
   for (const beforeEtcdMs of [0, 300, 600, 900]) {
     await partition.begin(test);
-    const { ctdb, leader, others, judge } = partition;
-    await leader.cut('nodes');
-    await delay(beforeEtcdMs);
-    await leader.cut('etcd');
-    const recovery = await judge.awaitLine(RECOVERED, others);
-    // The ban can be CTDB's own, for 300 s.
-    assert.ok((await judge.awaitLine(BANNED, [leader])).atMs < recovery.atMs);
-    await assertOnlySideServes(ctdb, others);
-    await leader.reconnect('nodes', 'etcd');
-    await ctdb.allOk(ctdb.nodes, { unban: true });
+    await isolateLeader(partition, beforeEtcdMs);
   }
 });
 
