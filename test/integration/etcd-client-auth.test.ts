@@ -104,7 +104,8 @@ void describe('a login', { concurrency: true }, () => {
         writeFileSync(passwordFile, 'old\n');
         assert.equal((await errorOf(member.readOldest(DIRECTORY, withinMs()))).kind, 'auth');
         writeFileSync(passwordFile, 'sambapw\r\nnotes\n');
-        await member.readOldest(DIRECTORY, withinMs());
+        // When the read is slow, a login uses the last password.
+        await waitFor('a login succeeds', () => member.readOldest(DIRECTORY, withinMs()).catch(() => false));
       });
 
       test('tokens that expire are renewed in silence, for calls, keepalives and watches', async () => {
