@@ -73,10 +73,7 @@ void describe('in a container', { concurrency: 3 }, () => {
     await using bench = await LockBench.alone({}, inPidNamespace('asChildWithForeignProc'));
     const holder = await bench.hold();
     await waitFor('the warning', () => holder.stderr.includes('[warn-proc]'));
-    for (let round = 0; round < 3; round += 1) {
-      const contender = await bench.run();
-      assert.equal(await contender.answer(), '1', contender.stderr);
-    }
+    for (let round = 0; round < 3; round += 1) await bench.contend();
     await bench.renewed();
     assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
     assert.equal((await holder.release()).status, 0);
@@ -128,7 +125,7 @@ void describe('in a container', { concurrency: 3 }, () => {
           ca_cert: caFile,
           username: 'samba',
           password_file: passwordFile,
-          lock_ttl: TTL_S,
+          lock_ttl: 2 * TTL_S, // time for a handshake and a login; each round still outlasts the deadline
         },
         wrap,
       );

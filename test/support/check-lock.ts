@@ -1,9 +1,12 @@
 import { helperProgram } from './mutex-parent.ts';
 import { run } from './processes.ts';
 
-// A machine of a test has no CTDB, one member of any etcd release is enough for it, and other tests make it slow.
+/** Warnings that say nothing about a test: any etcd release will do for it, and other tests make the machine slow. */
+export const INCIDENTAL_WARNINGS = ['version-bug', 'connect-slow', 'login-slow', 'renewal-slow'];
+
+// A machine of a test has no CTDB, and one member is enough for it.
 const OF_THE_TEST = ({ area, id }) =>
-  area === 'ctdb' || ['members-few', 'connect-slow', 'renewal-slow', 'version-bug'].includes(id);
+  area === 'ctdb' || id === 'members-few' || INCIDENTAL_WARNINGS.includes(id);
 
 /**
  * Runs `check` on the configuration that the helper has, where the helper runs.

@@ -58,9 +58,12 @@ def emit(**event):
     os.write(1, (json.dumps(event) + "\n").encode())
 
 
-def waited_ms(pid):
+def waited_ms(pidfd):
     """For how long the main thread could have run and did not (Linux, Documentation/scheduler/sched-stats.rst)."""
     try:
+        # /proc can belong to another pid namespace, which knows the process by another number.
+        with open(f"/proc/self/fdinfo/{pidfd}") as file:
+            pid = file.read().split("Pid:")[1].split()[0]
         with open(f"/proc/{pid}/schedstat") as file:
             return int(file.read().split()[1]) / 1e6
     except OSError:
@@ -155,7 +158,7 @@ class Helper:
             self.drop(self.answer)
             return
         at = now_ms()
-        emit(event="byte", id=self.id, byte=byte.decode("latin-1"), atMs=at, waitedMs=waited_ms(self.pid))
+        emit(event="byte", id=self.id, byte=byte.decode("latin-1"), atMs=at, waitedMs=waited_ms(self.pidfd))
         if byte != b"0" and self.auto_term and not self.dismissed:
             self.dismissed = True
             self.signal(signal.SIGTERM)
