@@ -6,8 +6,9 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"
 cd "$checkout"
 
-# They flood the helper, or measure it to a few tenths of a second, and so get the machine for themselves.
-alone=(test/conformance/{hostile,name-servers}.test.ts)
+# They flood the helper, measure it to a few tenths of a second, or need a second of etcd's processor time for a login,
+# and so get the machine for themselves.
+alone=(test/conformance/{hostile,name-servers,supported}.test.ts)
 if [ $# -gt 0 ]; then
   alone=() files=("$@")
 else
