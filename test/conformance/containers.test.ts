@@ -125,7 +125,7 @@ void describe('in a container', { concurrency: 3 }, () => {
           ca_cert: caFile,
           username: 'samba',
           password_file: passwordFile,
-          lock_ttl: 2 * TTL_S, // time for a handshake and a login; each round still outlasts the deadline
+          lock_ttl: TTL_S,
         },
         wrap,
       );

@@ -176,7 +176,13 @@ const SETUPS = [
 ];
 
 // Longer than 0.9 s on some machines.
-const SLOW = [['a password checked at cost 14', withPasswordFile('sambapw', { args: ['--bcrypt-cost=14'] })]];
+const SLOW = [
+  [
+    'a password checked at cost 14',
+    withPasswordFile('sambapw', { args: ['--bcrypt-cost=14'] }),
+    'login-slow?',
+  ],
+];
 
 function trySetups(setups) {
   for (const [what, provoke, warning] of setups) {
@@ -192,7 +198,8 @@ function trySetups(setups) {
       const found = findings
         .filter(({ verdict }) => verdict === 'warning' || verdict === 'problem')
         .map(({ verdict, id }) => `${verdict} ${id}`);
-      const expected = warning === undefined ? [] : [`warning ${warning}`];
+      const isOptional = warning?.endsWith('?') && found.length === 0;
+      const expected = warning === undefined || isOptional ? [] : [`warning ${warning.replace('?', '')}`];
       assert.deepEqual(found, expected, JSON.stringify(findings, undefined, 2));
     });
   }

@@ -35,8 +35,6 @@ class Partition {
   static async make(test, { tunables = {}, ...options } = {}) {
     const made = new Partition();
     made.test = test;
-    // Only a shortened keepalive can end between the holder's deadline and the fence's ban (docs/safety.md).
-    made.mayBanItself = 'KeepaliveLimit' in tunables;
     made.etcd = await startEtcd();
     made.ctdb = await CtdbCluster.start({
       etcd: made.etcd,
@@ -108,8 +106,8 @@ class Partition {
 }
 
 /** @param beforeEtcdMs how long the leader keeps etcd after it has lost the nodes */
-async function isolateLeader(partition, beforeEtcdMs = 0) {
-  const { ctdb, leader, others, judge, mayBanItself } = partition;
+async function isolateLeader(partition, beforeEtcdMs = 0, { mayBanItself = false } = {}) {
+  const { ctdb, leader, others, judge } = partition;
   await leader.cut('nodes');
   await delay(beforeEtcdMs);
   await leader.cut('etcd');
@@ -219,7 +217,7 @@ long('an isolated leader stops first when it loses the lock during its own recov
   });
   for (const beforeEtcdMs of [0, 300, 600, 900]) {
     await partition.begin(test);
-    await isolateLeader(partition, beforeEtcdMs);
+    await isolateLeader(partition, beforeEtcdMs, { mayBanItself: true });
   }
 });
 

@@ -12,7 +12,6 @@ import { LATEST_RELEASE, needsEtcdOption, releaseThatTakes } from '../support/et
 import { GUIDE_IDS } from '../support/failure-guide.ts';
 import { addLogins, ROOT } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
-import { INCIDENTAL_WARNINGS } from '../support/check-lock.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
@@ -317,7 +316,7 @@ void describe('a cluster with TLS and logins', () => {
   ]) {
     test(`broken: ${what}; said: ${id ?? 'all is well'}`, async () => {
       const json = await check(
-        await CheckedNode.make({ ...sound, accept_warnings: INCIDENTAL_WARNINGS.join(), ...settings() }),
+        await CheckedNode.make({ ...sound, accept_warnings: 'version-bug', ...settings() }),
       );
       const problems = json.results.filter(({ verdict }) => verdict === 'problem');
       if (id === undefined) {

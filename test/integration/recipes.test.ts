@@ -4,12 +4,14 @@ import { chmod, copyFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { runAdmin } from '../support/admin-command.ts';
-import { INCIDENTAL_WARNINGS } from '../support/check-lock.ts';
 import { EtcdCluster, etcdProgram } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { CERTIFY, MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
+
+// The quickest check of a password: check warns of a slow login, which a busy machine makes of the default cost.
+const QUICK_LOGINS = ['--bcrypt-cost=4'];
 
 let directory;
 const clusters = [];
@@ -34,7 +36,7 @@ function shell(script) {
 
 async function checkWith(config, cluster) {
   const file = join(directory, 'etcd');
-  await writeFile(file, `${here(config, cluster)}\naccept_warnings = ${INCIDENTAL_WARNINGS.join()}\n`);
+  await writeFile(file, `${here(config, cluster)}\naccept_warnings = version-bug\n`);
   const { status, stdout, stderr } = await runAdmin(['check', '-c', file], { PATH: '/usr/bin:/bin' });
   assert.equal(stderr, '');
   assert.equal(status, 0, stdout);
@@ -52,7 +54,7 @@ test('the recipes make an etcd with TLS and logins on which check finds nothing'
     join(directory, name),
   );
   const tls = { caFile: caFile ?? '', certFile: certFile ?? '', keyFile: keyFile ?? '' };
-  const cluster = await EtcdCluster.start({ release: LATEST_RELEASE, members: 3, tls });
+  const cluster = await EtcdCluster.start({ release: LATEST_RELEASE, members: 3, tls, args: QUICK_LOGINS });
   clusters.push(cluster);
 
   await shell(here(`${users}\n${look}`, cluster));

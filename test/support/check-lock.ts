@@ -1,12 +1,9 @@
 import { helperProgram } from './mutex-parent.ts';
 import { run } from './processes.ts';
 
-/** Warnings that say nothing about a test: any etcd release will do for it, and other tests make the machine slow. */
-export const INCIDENTAL_WARNINGS = ['version-bug', 'connect-slow', 'login-slow', 'renewal-slow'];
-
-// A machine of a test has no CTDB, and one member is enough for it.
+// A machine of a test has no CTDB, one member of any etcd release is enough for it, and other tests make it slow.
 const OF_THE_TEST = ({ area, id }) =>
-  area === 'ctdb' || id === 'members-few' || INCIDENTAL_WARNINGS.includes(id);
+  area === 'ctdb' || ['members-few', 'connect-slow', 'renewal-slow', 'version-bug'].includes(id);
 
 /**
  * Runs `check` on the configuration that the helper has, where the helper runs.
