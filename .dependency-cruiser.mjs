@@ -10,7 +10,8 @@ export const ARROWS = {
   cli: ['config', 'base'],
   inspect: ['ctdb', 'process', 'lock', 'etcd', 'cluster', 'config', 'base'],
   bundle: ['ctdb', 'config', 'base'],
-  commands: ['bundle', 'inspect', 'cli', 'ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],
+  setup: ['bundle', 'cli', 'ctdb', 'etcd', 'config', 'base'],
+  commands: ['setup', 'bundle', 'inspect', 'cli', 'ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],
 };
 
 const arrows = Object.entries(ARROWS).map(([folder, targets]) => ({

@@ -20,9 +20,9 @@ import { outputOf, runCtdb } from '../../ctdb/tool.ts';
 import { lockDirectory } from '../../lock/lock-key.ts';
 import type { CommandContext } from '../context.ts';
 import { helperConfigOf, maskedLine } from './helper-config.ts';
-import { HEADER, SYSTEMD_DIRECTORY } from './layout.ts';
-import { type Plan, readIfPresent } from './plan.ts';
-import { withSettings } from './settings.ts';
+import { HEADER, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
+import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import { withSettings } from '../../setup/settings.ts';
 
 const HELPER = `/usr/libexec/ctdb/${PROGRAM}`;
 const COMMAND_TIMEOUT_MS = 10_000;

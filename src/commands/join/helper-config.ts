@@ -4,8 +4,8 @@ import { ConfigFile, mayHoldSecret } from '../../config/file.ts';
 import type { KeyName } from '../../config/keys.ts';
 import { type Assignment, parseLine } from '../../config/line.ts';
 import { PROFILES } from '../../ctdb/profiles.ts';
-import { FILES } from './layout.ts';
-import { withSettings } from './settings.ts';
+import { FILES } from '../../setup/layout.ts';
+import { withSettings } from '../../setup/settings.ts';
 
 /** In a file from before `join`, these describe another etcd or another lock. */
 const OBSOLETE_KEYS: readonly KeyName[] = [

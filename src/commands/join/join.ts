@@ -15,9 +15,9 @@ import type { Args } from '../../cli/table.ts';
 import { outputOf } from '../../ctdb/tool.ts';
 import type { CommandContext, CommandStatus } from '../context.ts';
 import { planCtdbNode } from './ctdb-node.ts';
-import { FILES, HEADER } from './layout.ts';
+import { FILES, HEADER } from '../../setup/layout.ts';
 import { planMember } from './member.ts';
-import { Plan, readIfPresent } from './plan.ts';
+import { Plan, readIfPresent } from '../../setup/plan.ts';
 
 const etcdctlText = (cluster: Cluster): string => `${HEADER}
 export ETCDCTL_ENDPOINTS='${membersOf(cluster).map(clientUrl).join(',')}'

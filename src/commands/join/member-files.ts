@@ -2,7 +2,7 @@
 import { clusterIdText } from '../../base/ids.ts';
 import { clientUrl, MEMBER_CN, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { FILES, HEADER, SERVICE, STATE_DIRECTORY } from './layout.ts';
+import { FILES, HEADER, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import type { Bootstrap } from './membership.ts';
 
 /** The name says whose data it is, so a member never starts on that of another node or cluster. */

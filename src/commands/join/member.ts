@@ -14,12 +14,12 @@ import { mustRun } from '../../bundle/system.ts';
 import type { Args } from '../../cli/table.ts';
 import { outputOf } from '../../ctdb/tool.ts';
 import type { CommandContext } from '../context.ts';
-import { FILES, SERVICE, STATE_DIRECTORY } from './layout.ts';
+import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { bootstrapText, dataDirectoryOf, settingsText, unitText } from './member-files.ts';
 import { planMembership } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
-import { type Plan, readIfPresent } from './plan.ts';
-import { readUnit } from './systemd.ts';
+import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import { readUnit } from '../../setup/systemd.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
 // Before its first start, etcd waits up to 10 s for each peer that does not answer.

@@ -7,7 +7,7 @@ import { errorText, SetupError } from '../../base/errors.ts';
 import { bootstrapIdOf, clientUrl, membersOf, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { callGateway, type Gateway, type GatewayMember } from '../../etcd/gateway.ts';
-import type { Plan } from './plan.ts';
+import type { Plan } from '../../setup/plan.ts';
 
 // A member accepts connections before it has a quorum, and does not answer them.
 const PROBE_TIMEOUT_MS = 2_000;

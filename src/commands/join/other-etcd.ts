@@ -5,8 +5,8 @@ import type { RunCommand } from '../../base/command.ts';
 import { SetupError, systemReason } from '../../base/errors.ts';
 import { CLIENT_PORT, type Node, PEER_PORT } from '../../bundle/cluster.ts';
 import { callGateway } from '../../etcd/gateway.ts';
-import type { Plan } from './plan.ts';
-import { readUnit } from './systemd.ts';
+import type { Plan } from '../../setup/plan.ts';
+import { readUnit } from '../../setup/systemd.ts';
 
 const DEFAULT_ETCD = { url: `http://127.0.0.1:${CLIENT_PORT}`, timeoutMs: 5_000 };
 // From key "\0" to "\0" means all keys.

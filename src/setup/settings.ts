@@ -1,4 +1,4 @@
-import { utf8Of } from '../../config/text-file.ts';
+import { utf8Of } from '../config/text-file.ts';
 
 /** Values by key. An undefined value removes the key. */
 export type Settings = Readonly<Record<string, string | number | undefined>>;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withSettings } from '../../../../src/commands/join/settings.ts';
+import { withSettings } from '../../../src/setup/settings.ts';
 
 const edit = (text) =>
   withSettings(

@@ -1,11 +1,11 @@
 import { constants, existsSync } from 'node:fs';
 import { access, chmod, link, mkdir, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { RunCommand } from '../../base/command.ts';
-import type { Diagnostic } from '../../base/diagnostic.ts';
-import { mustRun, onPath, writeAtomically } from '../../bundle/system.ts';
-import { printable } from '../../cli/output.ts';
-import { utf8Of } from '../../config/text-file.ts';
+import type { RunCommand } from '../base/command.ts';
+import type { Diagnostic } from '../base/diagnostic.ts';
+import { mustRun, onPath, writeAtomically } from '../bundle/system.ts';
+import { printable } from '../cli/output.ts';
+import { utf8Of } from '../config/text-file.ts';
 
 export interface Step {
   /** What it does, in the imperative. */

@@ -1,5 +1,5 @@
-import type { RunCommand } from '../../base/command.ts';
-import { mustRun } from '../../bundle/system.ts';
+import type { RunCommand } from '../base/command.ts';
+import { mustRun } from '../bundle/system.ts';
 
 export interface UnitState {
   /** Also while it starts, stops or waits for its restart. */
