@@ -1,5 +1,5 @@
-// A cluster is upgraded node by node, so the previous release and this one share a lock, and what administrators have
-// written for the one works with the other. What must not go is taken from the previous release itself.
+// A cluster is upgraded node by node, so an earlier release and this one share a lock, and what administrators have
+// written for the one works with the other. What must not go is taken from that release itself.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
@@ -10,18 +10,8 @@ import { GUIDE_IDS } from '../support/failure-guide.ts';
 import { codeOf, namedIn } from '../support/identifiers.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
-import {
-  buildPrevious,
-  lacksPrevious,
-  PREVIOUS_COMMIT,
-  PREVIOUS_PROGRAM,
-  PREVIOUS_TREE,
-} from '../support/previous-release.ts';
+import { RELEASES } from '../support/previous-release.ts';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
-
-const PROGRAMS = { old: PREVIOUS_PROGRAM, new: helperProgram() };
-
-const importPrevious = (path) => import(join(PREVIOUS_TREE, path));
 
 function assertNoneGone(old, present) {
   assert.notEqual(old.length, 0);
@@ -46,8 +36,10 @@ function seriesOf(text) {
   ]);
 }
 
-void describe('the previous release and this one', { skip: lacksPrevious() }, () => {
-  before(buildPrevious);
+function compareWith(release) {
+  const programs = { old: release.program, new: helperProgram() };
+  const importPrevious = (path) => import(join(release.tree, path));
+  before(() => release.build());
   let caFile;
   // With TLS, for the metric of certificates.
   const cluster = EtcdCluster.forSuite(async () => {
@@ -61,21 +53,21 @@ void describe('the previous release and this one', { skip: lacksPrevious() }, ()
 
   /** Runs a command of both releases, which have to exit alike; resolves to the old and the new output. */
   async function outputsOf(args, env) {
-    const old = await run(PROGRAMS.old, args, { env });
-    const present = await run(PROGRAMS.new, args, { env });
+    const old = await run(programs.old, args, { env });
+    const present = await run(programs.new, args, { env });
     assert.equal(present.status, old.status, `${args.join(' ')}: ${present.stdout}${present.stderr}`);
     return [old.stdout, present.stdout];
   }
 
   test('are two programs', async () => {
-    assert.ok((await runChecked(PROGRAMS.old, ['--version'])).includes(PREVIOUS_COMMIT));
+    assert.ok((await runChecked(programs.old, ['--version'])).includes(release.commit));
   });
 
   for (const [first, second] of [
     ['old', 'new'],
     ['new', 'old'],
   ]) {
-    const [one, other] = [{ program: PROGRAMS[first] }, { program: PROGRAMS[second] }];
+    const [one, other] = [{ program: programs[first] }, { program: programs[second] }];
 
     test(`the ${first} holder excludes the ${second} helper until it lets go`, async () => {
       await using bench = await newBench();
@@ -112,7 +104,7 @@ void describe('the previous release and this one', { skip: lacksPrevious() }, ()
   test('no field of the record in etcd has gone', async () => {
     await using bench = await newBench();
     const records = [];
-    for (const program of Object.values(PROGRAMS)) {
+    for (const program of Object.values(programs)) {
       const holder = await bench.hold({ program });
       records.push(fieldsOf((await bench.key()).value));
       await holder.release();
@@ -138,7 +130,7 @@ void describe('the previous release and this one', { skip: lacksPrevious() }, ()
     await compareJson('status');
     const [old, present] = (await outputsOf(['status', '--openmetrics'], env)).map(seriesOf);
     assertNoneGone(old, present);
-    assertNoneGone(codeOf('docs/*.md', PREVIOUS_TREE).match(/(?<=^\| `)ctdb_etcd_lock_\w+/gm), present);
+    assertNoneGone(codeOf('docs/*.md', release.tree).match(/(?<=^\| `)ctdb_etcd_lock_\w+/gm), present);
   });
 
   test('no command or option has gone', async () => {
@@ -184,6 +176,11 @@ void describe('the previous release and this one', { skip: lacksPrevious() }, ()
     // No command line led to this one: it only closed a case for the type checker.
     const old = guide.GUIDE_IDS.filter((id) => id !== 'cli-other');
     assertNoneGone(old, GUIDE_IDS);
-    assertNoneGone(namedIn(codeOf('src/**/*.ts', PREVIOUS_TREE), old), namedIn(codeOf('src/**/*.ts'), old));
+    assertNoneGone(namedIn(codeOf('src/**/*.ts', release.tree), old), namedIn(codeOf('src/**/*.ts'), old));
   });
-});
+}
+
+for (const release of RELEASES)
+  void describe(`release ${release.version} and this one`, { skip: release.lacking }, () =>
+    compareWith(release),
+  );
