@@ -1,4 +1,5 @@
 import type { RunCommand } from '../base/command.ts';
+import { nodeOfHolder } from './holder-node.ts';
 import { listNodes } from './nodes.ts';
 import { outputOf, runCtdb } from './tool.ts';
 
@@ -43,5 +44,5 @@ export async function pnnOfHost(
     known ??
       run('getent', ['ahosts', host], LOOKUP_TIMEOUT_MS).then((outcome) => outputOf(outcome)?.split(/\s+/)),
   ]);
-  return nodes?.find(({ address }) => addresses?.includes(address))?.pnn;
+  return nodeOfHolder({ addresses }, nodes ?? [])?.pnn;
 }
