@@ -1,17 +1,12 @@
-import { connect, type Socket } from 'node:net';
-import { addAbortSignal } from 'node:stream';
-import { connect as connectSecurely } from 'node:tls';
 import { type Clock, sleepUntil } from '../base/clock.ts';
 import { type Diagnostic, diagnosticText } from '../base/diagnostic.ts';
 import type { Log } from '../base/log.ts';
 import type { Config, Endpoint } from '../config/config.ts';
+import { httpRequest } from './http.ts';
 import { makeTlsOptions, readLoginPassword } from './tls.ts';
 
 // In milliseconds. A member answers within a few, so only a silent one is waited for.
 const LIMIT_MS = 400;
-
-// In bytes. A queue of a thousand waiting helpers needs less.
-const LARGEST_ANSWER = 256 * 1024;
 
 type V2Config = Pick<Config, 'tls' | 'login' | 'locksDir' | 'endpoints'>;
 
@@ -19,21 +14,6 @@ interface V2Node {
   readonly key: string;
   readonly value?: string;
   readonly nodes?: readonly V2Node[];
-}
-
-/**
- * Sends a request for `path`, and resolves to all that comes back. It is HTTP/1.0, whose answer ends with its connection:
- * Node's own client would cost more than a tenth of a take.
- */
-async function get(socket: Socket, path: string, credentials: string): Promise<string> {
-  const login = credentials && `Authorization: Basic ${Buffer.from(credentials).toString('base64')}\r\n`;
-  socket.write(`GET ${path} HTTP/1.0\r\n${login}\r\n`);
-  let text = '';
-  for await (const part of socket.setEncoding('utf8')) {
-    text += part as string;
-    if (text.length > LARGEST_ANSWER) throw new Error('too large');
-  }
-  return text;
 }
 
 /**
@@ -53,14 +33,17 @@ export async function findV2Lock(
   const tlsOptions = makeTlsOptions(tls);
   const ask = async ({ secure, host, port }: Endpoint): Promise<V2Node | undefined> => {
     const credentials = login === undefined ? '' : `${login.username}:${await readLoginPassword(login)}`;
-    // Nothing may be awaited between the socket and `get`, which is the first to hear of its errors.
-    const socket = secure
-      ? connectSecurely({ ...(await tlsOptions(host)), host, port })
-      : connect(port, host);
-    const answer = await get(addAbortSignal(over.signal, socket), path, credentials);
-    const [head = '', body = ''] = answer.split('\r\n\r\n', 2);
+    const { status, headers, body } = await httpRequest({
+      host,
+      port,
+      tls: secure ? await tlsOptions(host) : undefined,
+      path,
+      headers: credentials ? { Authorization: `Basic ${Buffer.from(credentials).toString('base64')}` } : {},
+      signal: over.signal,
+    });
     // Only API v2 names the cluster. Without it, "not found" says nothing about a lock, and neither does a refusal.
-    if (!/^HTTP\S+ (200|404) [^]*^x-etcd-cluster-id:/im.test(head)) throw new Error('no answer of API v2');
+    if (![200, 404].includes(status) || !headers.has('x-etcd-cluster-id'))
+      throw new Error('no answer of API v2');
     // The keys are sorted by name, which is the order in which they were made.
     return (JSON.parse(body) as { readonly node?: V2Node }).node?.nodes?.[0];
   };

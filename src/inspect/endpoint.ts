@@ -8,8 +8,8 @@ import type { Endpoint } from '../config/config.ts';
 import type { AdminMember, Alarm, MemberStatus } from '../etcd/admin.ts';
 import { asEtcdError, CALL_TIMEOUT_MS, withTimeout } from './call.ts';
 import { untrustedCertificates } from './connection.ts';
-import { httpGet, type HttpResponse } from './http.ts';
 import type { Lock } from './lock.ts';
+import { type Page, readPage } from './page.ts';
 import { type CertificateExpiry, expiryOf } from './tls/expiry.ts';
 
 // The time that a starting helper has to authenticate (config/timing.ts), without the calls that follow.
@@ -21,7 +21,7 @@ export interface Probe {
   readonly address: Endpoint;
   /** The IP addresses of its host name. */
   readonly resolved: readonly string[];
-  readonly tls: HttpResponse['tls'];
+  readonly tls: Page['tls'];
   /** Undefined without a password, or when authentication is off. Only a JWT tells its TTL. */
   readonly token: { readonly ttlMs: number | undefined } | undefined;
   /** From the start of the connection until the password has been checked. */
@@ -56,19 +56,19 @@ async function ifAllowed<T>(response: Promise<T>): Promise<T | undefined> {
 }
 
 /** The version in the HTTP answer, which needs no authentication: `{"etcdserver":"3.5.16","etcdcluster":"3.5.0"}`. */
-function versionIn(http: HttpResponse | undefined): string | undefined {
+function versionIn(http: Page | undefined): string | undefined {
   return /"etcdserver":"([^"]+)"/.exec(http?.body ?? '')?.[1];
 }
 
 /** The alarm in `/health`, which needs no authentication: `{"health":"false","reason":"ALARM NOSPACE"}`. */
-function alarmsIn(http: HttpResponse | undefined): readonly Alarm[] | undefined {
+function alarmsIn(http: Page | undefined): readonly Alarm[] | undefined {
   if (!/"health":/.test(http?.body ?? '')) return undefined;
   const alarm = /"reason":"ALARM ([A-Z]+)/.exec(http?.body ?? '')?.[1];
   return alarm === undefined ? [] : [{ memberId: '0', alarm }];
 }
 
 /** The quota in `/metrics`, in bytes: `etcd_server_quota_backend_bytes 2.147483648e+09`, or a negative number without a limit. */
-function quotaIn(http: HttpResponse | undefined): number | undefined {
+function quotaIn(http: Page | undefined): number | undefined {
   const bytes = Number(/^etcd_server_quota_backend_bytes (\S+)/m.exec(http?.body ?? '')?.[1]);
   return Number.isNaN(bytes) ? undefined : bytes < 0 ? Infinity : bytes;
 }
@@ -127,8 +127,8 @@ export async function probeEndpoint(
     const header =
       status?.header ??
       (await ifAllowed(callMember(member, clock, (call) => member.readDirectory(directory, call))))?.header;
-    const get = (path: string): Promise<HttpResponse | undefined> =>
-      withTimeout(clock, ({ signal }) => httpGet(member.address, path, { tls: config.tls, signal })).catch(
+    const get = (path: string): Promise<Page | undefined> =>
+      withTimeout(clock, ({ signal }) => readPage(member.address, path, { tls: config.tls, signal })).catch(
         () => undefined,
       );
     const http = await get('/version');
