@@ -29,7 +29,7 @@ export async function withTimeout<T>(
 }
 
 /** For `catch`: makes a value of a failed call, and lets every other exception pass. */
-export function asEtcdError(error: unknown): EtcdError {
+export function catchEtcdError(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
   throw error;
 }
@@ -39,6 +39,6 @@ export async function tryCall<T>(
   clock: Clock,
   call: (options: CallOptions) => Promise<T>,
 ): Promise<T | undefined> {
-  const response = await withTimeout(clock, call).catch(asEtcdError);
+  const response = await withTimeout(clock, call).catch(catchEtcdError);
   return response instanceof EtcdError ? undefined : response;
 }

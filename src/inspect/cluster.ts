@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { EtcdError } from '../base/errors.ts';
 import type { AdminMember, Alarm, ListedMember } from '../etcd/admin.ts';
-import { asEtcdError, tryCall, withTimeout } from './call.ts';
+import { catchEtcdError, tryCall, withTimeout } from './call.ts';
 import type { Probe } from './endpoint.ts';
 
 /** The cluster as one endpoint shows it. */
@@ -16,7 +16,7 @@ export function readMemberLists(members: readonly AdminMember[], clock: Clock): 
       endpoint: member.endpoint,
       members: await withTimeout(clock, (call) => member.listMembers(call)).then(
         (list) => list.members,
-        asEtcdError,
+        catchEtcdError,
       ),
     })),
   );
@@ -55,7 +55,7 @@ export async function readAlarms(
   if (known.length > 0) return known.flat();
   let response: readonly Alarm[] | EtcdError = new EtcdError('permission', '', 'permission denied');
   for (const member of isReadOnly ? [] : members) {
-    response = await withTimeout(clock, (call) => member.alarms(call)).catch(asEtcdError);
+    response = await withTimeout(clock, (call) => member.alarms(call)).catch(catchEtcdError);
     if (!(response instanceof EtcdError)) break;
   }
   return response;

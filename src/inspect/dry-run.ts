@@ -8,7 +8,7 @@ import { timingOf } from '../config/timing.ts';
 import type { AdminMember } from '../etcd/admin.ts';
 import { makeMembers } from '../etcd/make-members.ts';
 import { newLeaseId } from '../lock/lease-id.ts';
-import { asEtcdError, tryCall, withTimeout } from './call.ts';
+import { catchEtcdError, tryCall, withTimeout } from './call.ts';
 import { type CallFailure, explain } from './explain.ts';
 import { COMMAND_TIMEOUT_MS, type Lock } from './lock.ts';
 
@@ -72,7 +72,7 @@ export async function dryRun(lock: Lock, reachable: readonly AdminMember[], cloc
       );
     }
   } catch (error) {
-    result.failure = await explain(asEtcdError(error), lock);
+    result.failure = await explain(catchEtcdError(error), lock);
   } finally {
     members.close();
   }
@@ -92,7 +92,7 @@ async function findProxy(member: Member, clock: Clock): Promise<EtcdError | unde
   const unknownLease = newLeaseId();
   for (let count = 0; count < PROXY_CALLS; count += 1) {
     const response = await withTimeout(clock, (call) => guarded.keepAlive(unknownLease, call)).catch(
-      asEtcdError,
+      catchEtcdError,
     );
     if (response instanceof EtcdError) return response.kind === 'proxy' ? response : undefined;
   }

@@ -6,7 +6,7 @@ import { silence } from '../cluster/member-failures.ts';
 import type { CallOptions, Header } from '../cluster/member.ts';
 import type { Endpoint } from '../config/config.ts';
 import type { AdminMember, Alarm, MemberStatus } from '../etcd/admin.ts';
-import { asEtcdError, CALL_TIMEOUT_MS, withTimeout } from './call.ts';
+import { catchEtcdError, CALL_TIMEOUT_MS, withTimeout } from './call.ts';
 import { untrustedCertificates } from './connection.ts';
 import type { Lock } from './lock.ts';
 import { type Page, readPage } from './page.ts';
@@ -155,7 +155,7 @@ export async function probeEndpoint(
       clockSkewMs,
     };
   } catch (error) {
-    return asEtcdError(error);
+    return catchEtcdError(error);
   }
 }
 

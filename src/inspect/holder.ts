@@ -1,7 +1,7 @@
 import { sleepUntil } from '../base/clock.ts';
 import { EtcdError } from '../base/errors.ts';
 import { type CtdbLeader, ctdbLeader } from '../ctdb/leader.ts';
-import { asEtcdError } from './call.ts';
+import { catchEtcdError } from './call.ts';
 import { type CallFailure, explain } from './explain.ts';
 import { isHolderDead, type LockView, viewLock } from './lock-view.ts';
 import { COMMAND_TIMEOUT_MS, type Lock } from './lock.ts';
@@ -25,7 +25,7 @@ export async function inspectHolder(lock: Lock, { clock, host, run }: System): P
   let leader: CtdbLeader | undefined;
   for (let reads = 1; ; reads += 1) {
     const view = await viewLock(lock.directory, lock.members, clock.now() + COMMAND_TIMEOUT_MS).catch(
-      asEtcdError,
+      catchEtcdError,
     );
     if (view instanceof EtcdError) return { viewFailure: await explain(view, lock) };
     if (view.contenders.length > 0) return { view, isHolderDead: isHolderDead(view, host) };

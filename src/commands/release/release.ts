@@ -2,7 +2,7 @@ import { EtcdError } from '../../base/errors.ts';
 import { formatFields, paint, printable } from '../../cli/output.ts';
 import { type Args, choiceOf } from '../../cli/table.ts';
 import type { KeyValue } from '../../cluster/member.ts';
-import { asEtcdError } from '../../inspect/call.ts';
+import { catchEtcdError } from '../../inspect/call.ts';
 import { type Contender, leaseText, viewLock } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
 import { withReleasedBy } from '../../lock/holder-record.ts';
@@ -85,7 +85,7 @@ async function recordUser(
       clock.now() + COMMAND_TIMEOUT_MS,
       interrupted,
     )
-    .catch(asEtcdError);
+    .catch(catchEtcdError);
   return found instanceof EtcdError || found?.value !== value ? holder : found;
 }
 

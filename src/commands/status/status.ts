@@ -1,7 +1,7 @@
 import { sleepUntil } from '../../base/clock.ts';
 import { DiagnosticError, EtcdError } from '../../base/errors.ts';
 import { certificatesOf } from '../../inspect/tls/expiry.ts';
-import { asEtcdError } from '../../inspect/call.ts';
+import { catchEtcdError } from '../../inspect/call.ts';
 import { memberCertificates, probeEndpoint } from '../../inspect/endpoint.ts';
 import { type Args, choiceOf, COMMANDS } from '../../cli/table.ts';
 import {
@@ -53,7 +53,7 @@ async function showOnce(
 ): Promise<CommandStatus> {
   const { clock, host, out, run } = context;
   const [view, leader, node, members] = await Promise.all([
-    readLock(lock, context).then((found) => withPnn(found, host.hostName, run), asEtcdError),
+    readLock(lock, context).then((found) => withPnn(found, host.hostName, run), catchEtcdError),
     ctdbLeader(run),
     readFenceState(run),
     readMembers(lock, clock),
@@ -163,7 +163,7 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
     // Not at the same time: a call that gets no answer in time closes its connection, and with it the other calls there.
     const view = await readLock(lock, context).then(
       (found) => withPnn(found, host.hostName, run),
-      asEtcdError,
+      catchEtcdError,
     );
     const [leader, probed] = await Promise.all([
       ctdbLeader(run),
