@@ -21,15 +21,21 @@ export interface Node {
   readonly address: string;
   readonly runsCtdb: boolean;
   readonly runsEtcd: boolean;
+  /** A retired node runs nothing. It stays in the list for good, so that the others keep their numbers. */
+  readonly isRetired: boolean;
+  /** It has a line in CTDB's nodes file. That of a retired node is a comment. */
+  readonly hasPnn: boolean;
 }
 
 export interface Cluster {
   /** The name of the lock, in upper case. */
   readonly name: string;
   readonly profile: ProfileName;
+  /** Some run of `init` had --profile. Only then may the profile replace values that a site has set. */
+  readonly isProfileGiven: boolean;
   /** etcd's --initial-cluster-token. It is random, so that a later cluster on the same addresses has another ID. */
   readonly token: string;
-  /** A decimal uint64. It follows from the first members, and stays when one is replaced. */
+  /** A decimal uint64. It follows from the first members, and stays when members come and go. */
   readonly id: string;
   /** SHA-256 of the CA's certificate. A node with another CA would be cut off from the rest. */
   readonly caFingerprint: string;
@@ -65,9 +71,10 @@ export function canonicalAddress(text: string): string | undefined {
 }
 
 function parseNode(text: string): Node {
-  const [, name, host = '', role] = /^([^=]*)=([^,]*)(?:,(ctdb-only|etcd-only))?$/.exec(text) ?? [];
+  const [, name, host = '', role, retired] =
+    /^([^=]*)=([^,]*)(?:,(ctdb-only|etcd-only))?(,retired)?$/.exec(text) ?? [];
   if (name === undefined) {
-    const remedy = 'write NAME=ADDRESS, NAME=ADDRESS,ctdb-only or NAME=ADDRESS,etcd-only';
+    const remedy = 'write NAME=ADDRESS, and append ,ctdb-only or ,etcd-only or ,retired if that applies';
     throw invalid(`${quote(text)} does not describe a node`, remedy);
   }
   const address = canonicalAddress(host.replace(/^\[(.*)\]$/, '$1'));
@@ -75,7 +82,9 @@ function parseNode(text: string): Node {
     const remedy = 'give the private IPv4 or IPv6 address of the node, without a port';
     throw invalid(`${quote(host)} is not an IP address that other nodes can reach`, remedy);
   }
-  return { name: parseName(name), address, runsCtdb: role !== 'etcd-only', runsEtcd: role !== 'ctdb-only' };
+  const [isRetired, hasPnn] = [retired !== undefined, role !== 'etcd-only'];
+  const [runsCtdb, runsEtcd] = [!isRetired && hasPnn, !isRetired && role !== 'ctdb-only'];
+  return { name: parseName(name), address, runsCtdb, runsEtcd, isRetired, hasPnn };
 }
 
 /** @throws {SetupError} */
@@ -98,8 +107,12 @@ export function parseNodes(texts: readonly string[]): Node[] {
 }
 
 /** A node as it is written on the command line. */
-export const nodeText = ({ name, address, runsCtdb, runsEtcd }: Node): string =>
-  `${name}=${address}${runsCtdb ? '' : ',etcd-only'}${runsEtcd ? '' : ',ctdb-only'}`;
+export const nodeText = ({ name, address, runsEtcd, isRetired, hasPnn }: Node): string =>
+  `${name}=${address}${hasPnn ? '' : ',etcd-only'}${isRetired ? ',retired' : runsEtcd ? '' : ',ctdb-only'}`;
+
+/** The lines of CTDB's nodes file: the index is the PNN. */
+export const numberedNodesOf = ({ nodes }: Pick<Cluster, 'nodes'>): Node[] =>
+  nodes.filter(({ hasPnn }) => hasPnn);
 
 export const membersOf = ({ nodes }: Pick<Cluster, 'nodes'>): Node[] =>
   nodes.filter(({ runsEtcd }) => runsEtcd);
@@ -120,3 +133,7 @@ export function bootstrapIdOf(cluster: Pick<Cluster, 'nodes' | 'token'>): string
     .readBigUInt64BE()
     .toString();
 }
+
+/** Whether the members are still the first ones. Only those can start the cluster: others would give it another ID. */
+export const hasFirstMembers = (cluster: Pick<Cluster, 'nodes' | 'token' | 'id'>): boolean =>
+  bootstrapIdOf(cluster) === cluster.id;

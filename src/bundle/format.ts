@@ -1,13 +1,26 @@
 /**
  * The files of `init`: JSON with a checksum. The checksum is over the values, so it detects damage and survives other
- * line endings and encodings. A bundle holds facts only. `join` makes every path and every line of configuration itself.
+ * line endings, encodings and orders of the keys. A bundle holds facts only. `join` makes every path and every line of
+ * configuration itself.
  */
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
+import { createReadStream, fstatSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
 import { errorText, SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { readFileInTime } from '../base/read-file.ts';
+import { shellWord } from '../base/shell-word.ts';
 import { utf8Of } from '../config/text-file.ts';
-import { type Cluster, type Node, nodeText, parseName, parseNodes, parseProfile } from './cluster.ts';
+import {
+  type Cluster,
+  hasFirstMembers,
+  type Node,
+  nodeText,
+  parseName,
+  parseNodes,
+  parseProfile,
+} from './cluster.ts';
 
 /** All that one node needs. */
 export interface Bundle {
@@ -21,24 +34,35 @@ export interface Bundle {
   readonly member: string | undefined;
 }
 
-const FORMAT = 'ctdb_etcd_lock 1';
+const LATEST_FORMAT = 2;
+/** The keys in the order in which they are written and summed. */
+const KEYS = 'format name profile profileGiven token id caFingerprint nodes node ca client member'.split(' ');
 // A bundle for three nodes has 3 KiB.
 const LARGEST_FILE_BYTES = 65_536;
 
+/** A missing field is the empty text. */
 type Field = (name: string, pattern?: RegExp) => string;
 
+class LaterFormat extends Error {}
+
 const checksumOf = (fields: object): string =>
-  createHash('sha256').update(JSON.stringify(fields)).digest('hex');
+  createHash('sha256')
+    .update(JSON.stringify(fields, [...KEYS, ...Object.keys(fields)]))
+    .digest('hex');
+
+/** Release 1.2 reads format 1 only. It knows no retired node, and would give a new member its vote at once. */
+const formatOf = (cluster: Cluster): number =>
+  hasFirstMembers(cluster) && !cluster.nodes.some(({ isRetired }) => isRetired) ? 1 : 2;
 
 /** The text of a file that describes the cluster, and has `more` fields. */
-export function formatCluster(
-  { name, profile, token, id, caFingerprint, nodes }: Cluster,
-  more: object = {},
-): string {
+export function formatCluster(cluster: Cluster, more: object = {}): string {
+  const { name, profile, isProfileGiven, token, id, caFingerprint, nodes } = cluster;
   const fields = {
-    format: FORMAT,
+    format: `ctdb_etcd_lock ${formatOf(cluster)}`,
     name,
     profile,
+    // Any other profile can only have been given.
+    ...(isProfileGiven && profile === 'default' && { profileGiven: 'yes' }),
     token,
     id,
     caFingerprint,
@@ -64,10 +88,12 @@ function fieldsOf(text: string): Field {
     throw new Error('it is truncated, or init did not write it');
   }
   const { sha256, ...fields } = all;
-  if (fields['format'] !== FORMAT) throw new Error('this version does not know its format');
+  const format = /^ctdb_etcd_lock ([1-9]\d{0,5})$/.exec(String(fields['format']))?.[1];
+  if (format === undefined) throw new Error('init did not write it');
+  if (Number(format) > LATEST_FORMAT) throw new LaterFormat(`it has format ${format}, from a later release`);
   if (sha256 !== checksumOf(fields)) throw new Error('its checksum is wrong');
   return (name, pattern = /./) => {
-    const value = fields[name];
+    const value = fields[name] ?? '';
     if (typeof value !== 'string' || !pattern.test(value)) throw new Error(`it has no valid "${name}"`);
     return value;
   };
@@ -76,6 +102,7 @@ function fieldsOf(text: string): Field {
 const clusterOf = (field: Field): Cluster => ({
   name: parseName(field('name')).toUpperCase(),
   profile: parseProfile(field('profile')),
+  isProfileGiven: field('profile') !== 'default' || field('profileGiven', /^(?:yes)?$/) === 'yes',
   token: field('token', /^[0-9a-f]{32}$/),
   id: field('id', /^\d{1,20}$/),
   caFingerprint: field('caFingerprint'),
@@ -85,7 +112,7 @@ const clusterOf = (field: Field): Cluster => ({
 function bundleOf(field: Field): Bundle {
   const cluster = clusterOf(field);
   const node = cluster.nodes.find(({ name }) => name === field('node'));
-  if (node === undefined) throw new Error('its node is not in its cluster');
+  if (node === undefined || node.isRetired) throw new Error('its node is not in its cluster');
   const ca = new X509Certificate(field('ca'));
   if (ca.fingerprint256 !== cluster.caFingerprint) throw new Error('its CA is not that of its cluster');
   const credentials = (name: string): string => {
@@ -98,18 +125,41 @@ function bundleOf(field: Field): Bundle {
   return { cluster, node, ca: ca.toString(), client: credentials('client'), member };
 }
 
+/** A secret store hands a bundle over on standard input or through a named pipe, so that it is on no disk. */
+async function bytesOf(path: string): Promise<Buffer> {
+  // Opening /dev/stdin fails if it is a socket, as under some remote shells.
+  const isInput = path === '/dev/stdin' && !fstatSync(0).isFile() && !fstatSync(0).isCharacterDevice();
+  if (
+    !isInput &&
+    !(await stat(path).then(
+      (found) => found.isFIFO(),
+      () => false,
+    ))
+  )
+    return (await readFileInTime(path, LARGEST_FILE_BYTES)).bytes;
+  return buffer(
+    createReadStream(path, { ...(isInput && { fd: 0, autoClose: false }), end: LARGEST_FILE_BYTES }),
+  );
+}
+
 async function read<T>(path: string, parse: (field: Field) => T, remedy: string): Promise<T> {
   try {
-    const { bytes } = await readFileInTime(path, LARGEST_FILE_BYTES);
-    return parse(fieldsOf(utf8Of(bytes).toString()));
+    return parse(fieldsOf(utf8Of(await bytesOf(path)).toString()));
   } catch (error) {
-    throw new SetupError('setup-damaged', `cannot use ${quote(path)}: ${errorText(error)}`, remedy);
+    const message = `cannot use ${quote(path)}: ${errorText(error)}`;
+    if (error instanceof LaterFormat)
+      throw new SetupError('setup-format', message, 'upgrade ctdb_etcd_lock on this machine');
+    throw new SetupError('setup-damaged', message, remedy);
   }
 }
 
 /** @throws {SetupError} */
 export const readCluster = (path: string): Promise<Cluster> =>
-  read(path, clusterOf, 'copy any bundle of this cluster to that name');
+  read(
+    path,
+    clusterOf,
+    `restore it from the latest bundle of any node: install -m 600 NODE.bundle ${shellWord(path)}`,
+  );
 
 /** @throws {SetupError} */
 export const readBundle = (path: string): Promise<Bundle> =>

@@ -112,13 +112,14 @@ function clusterOf(
     );
   const name = parseName(givenName).toUpperCase();
   const profile = parseProfile(options.profile ?? earlier?.profile ?? 'default');
+  const isProfileGiven = options.profile !== undefined || earlier?.isProfileGiven === true;
   const nodes = earlier !== undefined && operands.length === 0 ? earlier.nodes : parseNodes(operands);
   if (earlier === undefined) {
     const token = randomBytes(16).toString('hex');
-    return { name, profile, nodes, token, id: bootstrapIdOf({ nodes, token }) };
+    return { name, profile, isProfileGiven, nodes, token, id: bootstrapIdOf({ nodes, token }) };
   }
   checkChange(earlier, { name, nodes });
-  return { ...earlier, profile, nodes };
+  return { ...earlier, profile, isProfileGiven, nodes };
 }
 
 const pemOf = ({ certificate, key }: KeyPair): string => certificate + key;
