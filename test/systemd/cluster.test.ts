@@ -105,7 +105,7 @@ describe('Debian 12', () => {
   before(() => Promise.all([1, 2, 3].map((i) => addNode('bookworm', `fs${i}`, `10.0.0.${i}`))));
   after(destroyAll);
 
-  firstDay();
+  describe('the first day', () => firstDay());
 
   test('all nodes stop at once within 30 s, and come back although their addresses are late', async (t) => {
     await timed(t, 'shutdown of all', 30, () => onAll((node) => node.shutDown()));

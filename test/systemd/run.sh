@@ -2,12 +2,24 @@
 # What `npm run test:systemd` runs: `init` and `join` on nodes that boot with systemd, from the DEB. The nodes are
 # containers on a network that leads nowhere else.
 #
-# Usage: [DEB=FILE] test/systemd/run.sh [OPTIONS OF node --test]
-#   DEB  the package to test; without it, one is built
+# Usage: [DEB=FILE] test/systemd/run.sh [--short] [--OPTION=OF-node-test…] [TEST-FILE…]
+#   DEB      the package to test; without it, one is built
+#   --short  only the first scene: from bare nodes to a healthy cluster on Debian 12
+# Each run has its own network and control group, so several can go side by side.
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
 cd "$checkout"
+
+options=() files=()
+for argument; do
+  case $argument in
+    --short) options+=('--test-name-pattern=^Debian 12 the first day') files+=(test/systemd/cluster.test.ts) ;;
+    -*) options+=("$argument") ;;
+    *) files+=("$argument") ;;
+  esac
+done
+[ ${#files[@]} -gt 0 ] || files=(test/systemd/*.test.ts)
 
 test/systemd/setup.sh
 if [ -z "${DEB-}" ]; then
@@ -21,9 +33,10 @@ cgroup=$(sed -n 's/^0:://p' /proc/self/cgroup)/ctdb-etcd-lock-$$
 mkdir "$unified$cgroup"
 trap 'find "$unified$cgroup" -type d -delete' EXIT
 
-# The PID namespace takes the nodes with it when the tests are interrupted.
+# The PID namespace takes the nodes with it when the tests are interrupted. The files name their nodes alike, so they run
+# one after the other.
 NODES_CGROUP=/sys/fs/cgroup$cgroup unshare --net --mount-proc --pid --kill-child bash -ec '
   mount -t tmpfs tmpfs /run
   mount --bind "$0" /sys/fs/cgroup
   ip link add hub up type bridge mcast_snooping 0
-  "$@"' "$unified" node --test "$@" test/systemd/*.test.ts
+  "$@"' "$unified" node --test --test-concurrency=1 "${options[@]}" "${files[@]}"
