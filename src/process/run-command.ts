@@ -26,6 +26,8 @@ const CLOSE_MS = 250;
 
 /** Its exit status when the program was not found, and when it may not be executed. */
 const [NOT_FOUND, NOT_RUN] = [127, 126];
+/** When the time is over, GNU's timeout dies with its group. That of uutils exits with 124, or with 128 + SIGKILL. */
+const TIMED_OUT = [null, 124, 137];
 
 /**
  * Makes the function that runs commands in the environment `env`. They are searched in the absolute directories of its
@@ -80,10 +82,11 @@ function runProgram(env: NodeJS.ProcessEnv, words: string[], limitMs: number): P
   }, limitMs + CLOSE_MS).unref();
   child.on('close', (code, signal) => {
     clearTimeout(late);
+    const isLate = process.uptime() * 1_000 - startedAtMs >= limitMs;
     if (code === NOT_FOUND) resolve({ kind: 'missing' });
     else if (code === NOT_RUN) resolve({ kind: 'failed', reason: stderr().trim() });
+    else if (isLate && TIMED_OUT.includes(code)) resolve({ kind: 'timeout' });
     else if (code !== null) resolve({ kind: 'exited', code, stdout: stdout(), stderr: stderr() });
-    else if (process.uptime() * 1_000 - startedAtMs >= limitMs) resolve({ kind: 'timeout' });
     else resolve({ kind: 'killed', signal: signal ?? 'unknown' });
   });
   return promise;
