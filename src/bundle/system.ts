@@ -1,5 +1,6 @@
-/** How `init` and `join` change the machine. Every failure is a `SetupError`. */
-import { link, open, rename, rm } from 'node:fs/promises';
+/** How `init`, `join` and `leave` change the machine. Every failure is a `SetupError`. */
+import { existsSync } from 'node:fs';
+import { chmod, link, mkdir, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { RunCommand } from '../base/command.ts';
 import { errorText, SetupError, systemReason } from '../base/errors.ts';
@@ -31,8 +32,28 @@ export async function onPath<T>(path: string, action: () => Promise<T>): Promise
   }
 }
 
+/** Makes a new, renamed or removed entry of a directory survive a power loss. */
+export async function syncDirectory(path: string): Promise<void> {
+  await using directory = await open(path, 'r');
+  await directory.sync().catch((error: unknown) => {
+    // fsync(2): not every file system can sync a directory.
+    if (systemReason(error).code !== 'EINVAL') throw error;
+  });
+}
+
+/** Makes a directory and its missing parents, with this mode whatever the umask is. */
+export async function makeDirectory(path: string, mode: number): Promise<void> {
+  if (existsSync(path)) return;
+  await makeDirectory(dirname(path), mode);
+  await mkdir(path, { recursive: true, mode });
+  await chmod(path, mode);
+  await syncDirectory(dirname(path));
+}
+
 export interface WriteOptions {
   readonly mode: number;
+  /** Gets the new file while it is still empty, and has another name. */
+  readonly prepare?: (temporary: string) => Promise<unknown>;
   readonly owner?: { readonly uid: number; readonly gid: number };
   /** Fail if the file exists. */
   readonly exclusive?: boolean;
@@ -50,14 +71,16 @@ export function writeAtomically(
     await rm(temporary, { force: true });
     const file = await open(temporary, 'wx', 0o600);
     try {
-      await file.writeFile(content);
       if (options.owner !== undefined) await file.chown(options.owner.uid, options.owner.gid);
       await file.chmod(options.mode);
+      await options.prepare?.(temporary);
+      await file.writeFile(content);
       await file.sync();
       await (options.exclusive === true ? link : rename)(temporary, path);
     } finally {
       await file.close();
       await rm(temporary, { force: true });
     }
+    await syncDirectory(dirname(path));
   });
 }

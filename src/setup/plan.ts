@@ -1,9 +1,12 @@
-import { constants, existsSync } from 'node:fs';
-import { access, chmod, link, mkdir, readFile, realpath, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { constants, existsSync, lstatSync, readdirSync } from 'node:fs';
+import { access, link, realpath } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import type { RunCommand } from '../base/command.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
-import { mustRun, onPath, writeAtomically } from '../bundle/system.ts';
+import { SetupError } from '../base/errors.ts';
+import { quote } from '../base/quote.ts';
+import { FileError, readFileInTime } from '../base/read-file.ts';
+import { makeDirectory, mustRun, onPath, writeAtomically } from '../bundle/system.ts';
 import { printable } from '../cli/output.ts';
 import { utf8Of } from '../config/text-file.ts';
 
@@ -14,12 +17,15 @@ export interface Step {
 }
 
 interface FileOptions {
-  /** Only root and the user `reader` may read the file. Other files keep their owner and mode. */
+  /** Only root and the user `reader` may read the file. Other files keep their owner, mode and ACL. */
   readonly isSecret?: boolean;
   readonly reader?: string;
   /** The step lists the lines that go and come, as this function shows them. */
   readonly show?: (line: string) => string;
+  readonly hasBackup?: boolean;
 }
+
+const LARGEST_FILE_BYTES = 1_048_576;
 
 function changedLines(
   before: string | Buffer,
@@ -34,9 +40,45 @@ function changedLines(
   return [...only('-', old, wanted), ...only('+', wanted, old)];
 }
 
-/** The content of a file; undefined when there is none. */
-export const readIfPresent = async (path: string): Promise<Buffer | undefined> =>
-  existsSync(path) ? onPath(path, () => readFile(path)) : undefined;
+/**
+ * The content of a file; undefined only when there certainly is none. A link that leads nowhere, to the file or to one of its
+ * directories, stands for a file on a file system that is not mounted.
+ * @throws {SetupError}
+ */
+export async function readIfPresent(path: string): Promise<Buffer | undefined> {
+  const unreadable = (why: string): SetupError =>
+    new SetupError(
+      'setup-file',
+      `cannot read ${quote(path)}: ${why}`,
+      'mount its file system or correct the path, and repeat the command',
+    );
+  try {
+    return (await readFileInTime(path, LARGEST_FILE_BYTES)).bytes;
+  } catch (error) {
+    if (!(error instanceof FileError)) throw error;
+    if (error.why !== 'absent') throw unreadable(error.message);
+  }
+  for (let parent = dirname(path); !existsSync(parent); parent = dirname(parent))
+    if (lstatSync(parent, { throwIfNoEntry: false }) !== undefined)
+      throw unreadable(`${quote(parent)} is a symbolic link to nothing`);
+  return undefined;
+}
+
+/** The numbers of the backups of a file, the highest first. */
+function backupNumbersOf(path: string): number[] {
+  const names = existsSync(dirname(path)) ? readdirSync(dirname(path)) : [];
+  return names
+    .map((name) => /^(.*)\.~(\d+)~$/.exec(name) ?? [])
+    .filter(([, of]) => of === basename(path))
+    .map(([, , number]) => Number(number))
+    .sort((a, b) => b - a);
+}
+
+/** The backups of a file, the newest first. Those of a link are beside its target. */
+export async function backupsOf(name: string): Promise<string[]> {
+  const path = existsSync(name) ? await realpath(name) : name;
+  return backupNumbersOf(path).map((number) => `${path}.~${number}~`);
+}
 
 /** The steps from the present state of the node to the wanted one. Making a plan changes nothing. */
 export class Plan {
@@ -62,35 +104,37 @@ export class Plan {
   async addFile(
     name: string,
     content: string | Buffer,
-    { isSecret = false, reader, show }: FileOptions = {},
+    { isSecret = false, reader, show, hasBackup = true }: FileOptions = {},
   ): Promise<boolean> {
     const before = await readIfPresent(name);
     if (before?.equals(Buffer.from(content)) === true) return false;
     // A symbolic link stays one.
     const path = before === undefined ? name : await realpath(name);
-    const old = before === undefined ? undefined : await stat(path);
-    const missing: string[] = [];
     let parent = dirname(path);
-    for (; !existsSync(parent); parent = dirname(parent)) missing.unshift(parent);
+    while (!existsSync(parent)) parent = dirname(parent);
     await onPath(parent, () => access(parent, constants.W_OK));
-    if (old !== undefined) await onPath(path, () => access(path, constants.W_OK));
-    let number = 1;
-    while (existsSync(`${path}.~${number}~`)) number += 1;
-    const backup = `${path}.~${number}~`;
+    if (before !== undefined) await onPath(path, () => access(path, constants.W_OK));
+    const backup = `${path}.~${(backupNumbersOf(path)[0] ?? 0) + 1}~`;
+    // Node.js has no call for ACLs. Without its ACL, a file would give its group the rights of the ACL's mask.
+    const likeOld = {
+      mode: 0o600,
+      prepare: (temporary: string) =>
+        mustRun(this.#run, 'cp', '--attributes-only', '--preserve=all', path, temporary),
+    };
 
     const write = async (): Promise<void> => {
-      for (const directory of missing) {
-        await mkdir(directory, { recursive: true });
-        await chmod(directory, 0o755); // whatever the umask is, the member has to reach its files
-      }
+      await makeDirectory(dirname(path), 0o755); // the member has to reach its files
+      // Not every file system has hard links.
+      if (before !== undefined && hasBackup)
+        await link(path, backup).catch(() => writeAtomically(backup, before, likeOld));
+      if (before !== undefined && !isSecret) return writeAtomically(path, content, likeOld);
       // The user may be one that an earlier step creates.
       const gid = reader === undefined ? 0 : Number(await mustRun(this.#run, 'id', '-g', reader));
-      const owner = !isSecret && old !== undefined ? old : { uid: 0, gid };
-      const mode = isSecret ? (reader === undefined ? 0o600 : 0o640) : (old?.mode ?? 0o644);
-      if (old !== undefined) await link(path, backup);
-      await writeAtomically(path, content, { mode, owner });
+      const mode = isSecret ? (reader === undefined ? 0o600 : 0o640) : 0o644;
+      return writeAtomically(path, content, { mode, owner: { uid: 0, gid } });
     };
-    const text = old === undefined ? `create ${path}` : `update ${path} (backup: ${backup})`;
+    const text =
+      before === undefined ? `create ${path}` : `update ${path}${hasBackup ? ` (backup: ${backup})` : ''}`;
     const lines = show === undefined ? [] : changedLines(before ?? '', content, show);
     this.steps.push({ text: [text, ...lines].join('\n'), apply: () => onPath(path, write) });
     return true;
