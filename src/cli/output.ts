@@ -22,7 +22,7 @@ export function paint(output: Pick<Output, 'hasColor'>, style: Style, text: stri
   return output.hasColor ? styleText(style, text, { validateStream: false }) : text;
 }
 
-const widthOf = (painted: string): number => stripVTControlCharacters(painted).length;
+export const widthOf = (painted: string): number => stripVTControlCharacters(painted).length;
 
 /**
  * Characters that a reader cannot see, or that move the cursor or change the direction of writing: control and format
@@ -73,6 +73,41 @@ export function fillLines(words: readonly string[], width: number): string[] {
     else lines[lines.length - 1] = `${line} ${word}`;
   }
   return lines;
+}
+
+// A command, or the line for ctdb.conf, is not broken: it is there to be copied, unless it only shows a change.
+const UNBROKEN = /(?<!^[+-] )(?:etcdctl|(?:cluster|recovery) lock =) (?:(?! \[)[^,;)])*[,;)]*|\S+/g;
+
+/** The parts between which a text may be broken. */
+export const wordsOf = (text: string): string[] => text.match(UNBROKEN) ?? [];
+
+// The indentation of a line, with the label of a field.
+const MARGIN = /^(?:[\w ]{0,10} {2,}| *)/;
+
+/** Breaks a line at spaces. What follows stands below the value of a field, or else is indented by two more spaces. */
+function wrapLine(line: string, columns: number): string {
+  if (widthOf(line) <= columns) return line;
+  const margin = MARGIN.exec(line)?.[0] ?? '';
+  const hang = margin.trim() === '' ? '  ' : '';
+  const lines = fillLines(wordsOf(line.slice(margin.length)), columns - margin.length - hang.length);
+  return margin + lines.join(`\n${' '.repeat(margin.length)}${hang}`);
+}
+
+/** Breaks long lines between words, which a terminal would break anywhere. Not for output that programs read. */
+export function wrapping(output: Output): Output {
+  const { isTerminal, hasColor, columns } = output;
+  if (columns === undefined) return output;
+  return {
+    isTerminal,
+    hasColor,
+    columns,
+    write: (text) => {
+      output.write(text.replace(/^.*(?=\n)/gm, (line) => wrapLine(line, columns)));
+    },
+    get failure() {
+      return output.failure;
+    },
+  };
 }
 
 /** A duration in its two largest units: `1 h 5 min`, `3 min 20 s`, `12 s`. */

@@ -1,6 +1,6 @@
 import { diagnosticText } from '../../base/diagnostic.ts';
 import { clusterIdText } from '../../base/ids.ts';
-import { fillLines, type Output, paint, printable } from '../../cli/output.ts';
+import { fillLines, type Output, paint, printable, wordsOf } from '../../cli/output.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import { clusterIdsOf } from './checks/cluster.ts';
 import { type Finding, needsAction, statusOf, type Verdict } from './finding.ts';
@@ -13,9 +13,6 @@ const AREA_WIDTH = 'permission'.length;
 // A narrower column of text is hard to read, so the text then goes below its subject.
 const NARROWEST_TEXT = 30;
 const NARROW_INDENT = 2;
-
-// A command, or the line for ctdb.conf, is not broken: it is there to be copied.
-const UNBROKEN = /(?:etcdctl|(?:cluster|recovery) lock =) (?:(?! \[)[^,;)])*[,;)]*|\S+/g;
 
 /** What has to be the same on all nodes. Null is unknown. */
 function identityOf(facts: Facts): { lock: string | null; clusterId: string | null } {
@@ -76,8 +73,7 @@ function findingLine(finding: Finding, endpointWidth: number, out: Output): stri
   const isBeside = columns - beside >= Math.min(NARROWEST_TEXT, text.length);
   const indent = isBeside ? beside : NARROW_INDENT;
   const newLine = `\n${' '.repeat(indent)}`;
-  const lines =
-    text.length <= columns - indent ? [text] : fillLines(text.match(UNBROKEN) ?? [], columns - indent);
+  const lines = text.length <= columns - indent ? [text] : fillLines(wordsOf(text), columns - indent);
   const shown = (isBeside ? subject : subject.trimEnd() + newLine) + lines.join(newLine);
   return `${paint(out, STYLES[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${shown.replace(tag, paint(out, 'dim', tag))}`;
 }

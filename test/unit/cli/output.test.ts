@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { wrapping } from '../../../src/cli/output.ts';
+
+function shown(text, columns) {
+  let written = '';
+  wrapping({ columns, write: (more) => (written += more) }).write(text);
+  return written;
+}
+
+for (const [what, text, wrapped] of [
+  ['a sentence', 'Next: start it on all the nodes\n', 'Next: start it on\n  all the nodes\n'],
+  ['a field', 'CTDB    one two three four\n', 'CTDB    one two\n        three four\n'],
+  ['an indented line', '    + one two three four\n', '    + one two\n      three four\n'],
+  ['colored text', '\u001b[31mone two three four\u001b[39m\n'],
+  ['a long word', '/a/long/path/of/some/file\n'],
+  ['a line to copy', 'cluster lock = !/a --name FILES\n'],
+  ['a changed line', '+ cluster lock = !/a --name FILES\n', '+ cluster lock =\n  !/a --name FILES\n'],
+  ['a question', 'Take the lock away from it? [y/N] '],
+])
+  test(`${what} is ${wrapped ? 'broken between words' : 'left whole'} on a narrow terminal, and whole in a pipe`, () => {
+    assert.equal(shown(text, 20), wrapped ?? text);
+    assert.equal(shown(text, undefined), text);
+  });
+
+test('a failure of the terminal is seen through the wrapping', () => {
+  const terminal = { columns: 80 };
+  const output = wrapping(terminal);
+  terminal.failure = { isUnread: true };
+  assert.equal(output.failure, terminal.failure);
+});
