@@ -22,12 +22,33 @@ export function tunablesOf(outcome: CommandOutcome): Tunables | undefined {
   return text === undefined ? undefined : parseTunables(text);
 }
 
-/** Reads lines of the form `Name = 1`, in any case as CTDB does. A tunable without a line has its default. */
-export function parseTunables(text: string): Tunables {
-  const tunables = { ...DEFAULT_TUNABLES };
-  for (const name of Object.keys(tunables) as (keyof Tunables)[])
-    for (const [, value] of text.matchAll(new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\d+)`, 'gim')))
-      tunables[name] = Number(value);
+// As strtoul(3) with base 0 reads it: hexadecimal, octal or decimal.
+const ASSIGNMENT = /^[ \t]*(\w+)[ \t]*=[ \t]*\+?(?:0x([\da-f]+)|(0[0-7]*)|(\d+))(.*)/i;
+
+/**
+ * Reads lines of the form `Name = 1` as ctdbd does (samba, ctdb/common/tunable.c and lib/util/tini.c). It ignores a line
+ * with anything after the number, even a comment.
+ * @param earlier the values of tunables without a line
+ * @param isLenient what follows the number is ignored instead, as by the event script that read the file up to CTDB 4.16
+ */
+export function parseTunables(
+  text: string,
+  earlier: Tunables = DEFAULT_TUNABLES,
+  isLenient = false,
+): Tunables {
+  const tunables = { ...earlier };
+  const names = Object.keys(tunables) as (keyof Tunables)[];
+  const lines = text
+    .replace(/^[ \t]*[#;].*/gm, '')
+    .replace(/\\[ \t\r]*\n/g, '')
+    .split('\n');
+  for (const line of lines) {
+    if (/^\s*(?:=|\[[^\]]*$)/.test(line)) break; // a syntax error ends the file
+    const [, word = '', hex, octal, decimal, rest = ''] = ASSIGNMENT.exec(line) ?? [];
+    const name = names.find((one) => one.toLowerCase() === word.toLowerCase());
+    if (name === undefined || (rest.trim() !== '' && !isLenient)) continue;
+    tunables[name] = Number(hex ? `0x${hex}` : octal ? `0o${octal}` : decimal) >>> 0;
+  }
   return tunables;
 }
 

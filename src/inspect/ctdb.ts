@@ -8,12 +8,12 @@ import { type NodeRole, readLeaderRoles } from '../ctdb/leader-role.ts';
 import { type CtdbLeader, ctdbLeader } from '../ctdb/leader.ts';
 import { helperConfigPath, type LockString, parseLockString } from '../ctdb/lock-string.ts';
 import { outputOf, runCtdb } from '../ctdb/tool.ts';
+import { readTunablesFiles } from '../ctdb/tunables-files.ts';
 import { readTunables, type Tunables } from '../ctdb/tunables.ts';
 import type { ConfigFacts } from './config.ts';
 import type { HolderFacts } from './holder.ts';
 import { nameLock } from './lock.ts';
 import type { System } from './system.ts';
-import { readTunablesFiles } from './tunables.ts';
 
 /** `self` is the program that runs now, `copy` another binary or script form, and `script` a foreign script. */
 export type ProgramKind = 'missing' | 'notExecutable' | 'noBundle' | 'self' | 'script' | 'copy';
@@ -54,7 +54,7 @@ export async function inspectCtdb(
   const isRunning = lock !== undefined;
   const [leader, tunables, roles] = await Promise.all([
     isRunning && isHeldElsewhere ? ctdbLeader(run) : undefined,
-    isRunning ? readTunables(run) : readTunablesFiles(system.env),
+    isRunning ? readTunables(run) : readTunablesFiles(run, system.env),
     isRunning ? readLeaderRoles(run) : undefined,
   ]);
   return {

@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import * as checks from '../../../../src/commands/check/checks/failover.ts';
 import { PROFILES } from '../../../../src/ctdb/profiles.ts';
 import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tunables.ts';
-import { readTunablesFiles } from '../../../../src/inspect/tunables.ts';
-import { removeTemporaryDirectory, temporaryDirectory } from '../../../support/processes.ts';
 
 function findingsOf({ lock_ttl = 9, fence = true, leaderTimeoutS = 5, roles = [], ...tunables }) {
   const facts = {
@@ -64,22 +60,3 @@ for (const [id, settings, seconds] of [
   test(`${id} is ${seconds} s with ${JSON.stringify(settings)}`, () => {
     assert.match(findingsOf(settings).find((found) => found.id === id).message, new RegExp(` ${seconds} s `));
   });
-
-test('while CTDB is stopped, the tunables come from its files', async (context) => {
-  const CTDB_BASE = await temporaryDirectory('tunables');
-  context.after(() => removeTemporaryDirectory(CTDB_BASE));
-  assert.deepEqual(await readTunablesFiles({ CTDB_BASE }), DEFAULT_TUNABLES);
-  mkdirSync(join(CTDB_BASE, 'tunables.d'));
-  writeFileSync(
-    join(CTDB_BASE, 'ctdb.tunables'),
-    '# EnableBans=0 \xe4\r\nkeepaliveinterval = 1\r\nKeepaliveLimit=3',
-    'latin1',
-  );
-  writeFileSync(join(CTDB_BASE, 'tunables.d/fast.tunables'), 'KeepaliveLimit=6\n');
-  writeFileSync(join(CTDB_BASE, 'tunables.d/fast.tunables.old'), 'KeepaliveLimit=7\n');
-  assert.deepEqual(await readTunablesFiles({ CTDB_BASE }), {
-    ...DEFAULT_TUNABLES,
-    KeepaliveInterval: 1,
-    KeepaliveLimit: 6,
-  });
-});
