@@ -122,8 +122,13 @@ export const COMMANDS = {
     options: {
       ...LOCK_OPTIONS,
       to: {
-        value: integer('PNN', 0, 65_535),
-        help: 'the new leader; by default any healthy node that may lead',
+        value: {
+          name: 'NODE',
+          want: "a node's number, name or address",
+          read: (text: string) =>
+            /^\d+$/.test(text) ? integer('PNN', 0, 65_535).read(text) : /^[\w:][\w.:-]*$/.exec(text)?.[0],
+        },
+        help: 'the new leader, by its number, name or address; by default any healthy node that may lead',
       },
       'before-stop': {
         help: 'act only if this node leads, and wait until CTDB can be stopped here with the shortest pause; the systemd drop-in runs this',
@@ -131,7 +136,7 @@ export const COMMANDS = {
       json: { help: 'print the result as JSON' },
     },
     exitStatus: '0 leadership has moved or need not move, 1 refused and nothing was changed, 2 failed',
-    examples: ['handover', 'handover --to 2', 'handover --before-stop && ctdb shutdown'],
+    examples: ['handover', 'handover --to 2', 'handover --to fs3', 'handover --before-stop && ctdb shutdown'],
   },
   release: {
     summary: 'take the lock away from its holder',

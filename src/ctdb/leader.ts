@@ -1,4 +1,6 @@
+import { isIP, isIPv6, SocketAddress } from 'node:net';
 import type { RunCommand } from '../base/command.ts';
+import { type NoAnswer, noAnswerOf } from './daemon.ts';
 import { nodeOfHolder } from './holder-node.ts';
 import { listNodes } from './nodes.ts';
 import { outputOf, runCtdb } from './tool.ts';
@@ -8,8 +10,7 @@ export type CtdbLeader =
   | { readonly kind: 'leader'; readonly pnn: number }
   /** CTDB runs, and no node is the leader. */
   | { readonly kind: 'none' }
-  /** CTDB does not run here, is not installed, or does not answer. */
-  | { readonly kind: 'silent' };
+  | ({ readonly kind: 'silent' } & NoAnswer);
 
 const LOOKUP_TIMEOUT_MS = 4_000;
 
@@ -25,7 +26,8 @@ export async function ctdbLeader(run: RunCommand, timeoutMs?: number): Promise<C
     if (outputOf(outcome)?.toUpperCase() === 'UNKNOWN') return { kind: 'none' };
   }
   // Where there is no leader, `ctdb leader` waits for one until its timeout (seen with 4.17.12).
-  return { kind: (await ownPnn(run, timeoutMs)) === undefined ? 'silent' : 'none' };
+  const outcome = await runCtdb(run, ['pnn'], timeoutMs);
+  return outputOf(outcome) === undefined ? { kind: 'silent', ...noAnswerOf(outcome) } : { kind: 'none' };
 }
 
 /** The number of this node; undefined when ctdbd does not answer. */
@@ -33,16 +35,19 @@ export async function ownPnn(run: RunCommand, timeoutMs?: number): Promise<numbe
   return pnnIn(outputOf(await runCtdb(run, ['pnn'], timeoutMs)));
 }
 
-/** The number of the node that has one of these addresses, or without them an address of that host name. */
+/** The number of the node that has one of these addresses, or without them an address of `host`. */
 export async function pnnOfHost(
   host: string,
   run: RunCommand,
   known?: readonly string[],
 ): Promise<number | undefined> {
-  const [nodes, addresses] = await Promise.all([
-    listNodes(run),
-    known ??
-      run('getent', ['ahosts', host], LOOKUP_TIMEOUT_MS).then((outcome) => outputOf(outcome)?.split(/\s+/)),
-  ]);
+  const [nodes, addresses] = await Promise.all([listNodes(run), known ?? addressesOf(host, run)]);
   return nodeOfHolder({ addresses }, nodes ?? [])?.pnn;
+}
+
+/** As CTDB writes them. A look-up by `getent` can be ended at its timeout, and one in this process cannot. */
+async function addressesOf(host: string, run: RunCommand): Promise<string[] | undefined> {
+  if (isIP(host) === 0)
+    return outputOf(await run('getent', ['ahosts', host], LOOKUP_TIMEOUT_MS))?.split(/\s+/);
+  return [new SocketAddress({ address: host, family: isIPv6(host) ? 'ipv6' : 'ipv4' }).address];
 }

@@ -6,6 +6,7 @@ import type { Diagnostic } from '../../base/diagnostic.ts';
 import { DiagnosticError, SetupError } from '../../base/errors.ts';
 import { type Args, choiceOf, COMMANDS } from '../../cli/table.ts';
 import { readCtdbConf } from '../../ctdb/conf.ts';
+import { isDown } from '../../ctdb/daemon.ts';
 import { restoreRolesOnDeath } from '../../ctdb/leader-role.ts';
 import { ctdbLeader, ownPnn } from '../../ctdb/leader.ts';
 import { PROFILES } from '../../ctdb/profiles.ts';
@@ -14,7 +15,8 @@ import { newLeaseId } from '../../lock/lease-id.ts';
 import { lockPlace } from '../../lock/lock-key.ts';
 import { type CommandContext, type CommandStatus, failureLine, warnOn } from '../context.ts';
 import { moveLead, untilReadyForStop } from './move.ts';
-import { type Plan, planHandover } from './plan.ts';
+import { type Plan, planHandover, withoutCtdbd } from './plan.ts';
+import { pnnOfTarget } from './target.ts';
 
 type Options = Args<'handover'>['options'];
 
@@ -55,27 +57,30 @@ async function checkEtcd(options: Options, context: CommandContext): Promise<voi
 }
 
 /** Runs both tests side by side. What is wrong with CTDB comes first, because it can explain a lock that is free. */
-async function preflight(options: Options, context: CommandContext): Promise<Plan> {
-  const plan = planHandover(options.to, context);
+async function preflight(to: number | undefined, options: Options, context: CommandContext): Promise<Plan> {
+  const plan = planHandover(to, context);
   const etcd = checkEtcd(options, context);
   await Promise.allSettled([plan, etcd]);
-  if ((await plan).leader !== options.to) await etcd;
+  if ((await plan).leader !== to) await etcd;
   return plan;
 }
 
+/** @throws {SetupError} when that cannot be found out */
 async function leadsHere({ run }: CommandContext): Promise<boolean> {
   const [leader, pnn] = await Promise.all([ctdbLeader(run), ownPnn(run)]);
+  if (leader.kind === 'silent' && !isDown(leader)) throw withoutCtdbd(leader);
   return leader.kind === 'leader' && leader.pnn === pnn;
 }
 
 async function handOver(options: Options, context: CommandContext): Promise<Outcome> {
   if (options['before-stop'] && !(await leadsHere(context))) return { state: 'unchanged' };
+  const to = typeof options.to === 'string' ? await pnnOfTarget(options.to, context) : options.to;
   const [plan, conf] = await Promise.all([
-    preflight(options, context),
+    preflight(to, options, context),
     readCtdbConf(context.run, context.env),
   ]);
   const previousLeader = plan.leader;
-  if (plan.leader === options.to) return { state: 'unchanged', previousLeader, leader: plan.leader };
+  if (plan.leader === to) return { state: 'unchanged', previousLeader, leader: plan.leader };
 
   const progress = (line: string): void => {
     if (!options.json) context.err.write(`${line}\n`);

@@ -51,7 +51,7 @@ async function untilElected(
   for (let leftMs = timeoutMs; leftMs > 0 && !signal.aborted; leftMs = deadlineMs - clock.now()) {
     // One long wait: between short ones, the first broadcast of the new leader could be missed.
     const seen = await ctdbLeader(run, Math.max(leftMs, 1_000));
-    if (seen.kind === 'silent') return failed('ctdbd on this node does not answer any more');
+    if (seen.kind === 'silent') return failed(seen.reason);
     if (seen.kind === 'none' || seen.pnn === leader) continue;
     if (targets.includes(seen.pnn)) return { leader: seen.pnn };
     return { leader: seen.pnn, ...failed(`node ${seen.pnn} took the lead instead`) };

@@ -1,10 +1,11 @@
 /** Decides whether the lead can be moved, and to which nodes. Changes nothing. */
 import { sleepUntil } from '../../base/clock.ts';
 import { SetupError } from '../../base/errors.ts';
+import type { NoAnswer } from '../../ctdb/daemon.ts';
 import { readDaemonState } from '../../ctdb/fence-probe.ts';
 import { type NodeRole, readLeaderRoles } from '../../ctdb/leader-role.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
-import { outputOf, runCtdb } from '../../ctdb/tool.ts';
+import { ctdbVersion, isBefore } from '../../ctdb/version.ts';
 import type { CommandContext } from '../context.ts';
 
 export type HandoverTools = Pick<CommandContext, 'run' | 'clock' | 'interrupted'>;
@@ -56,21 +57,23 @@ function chooseTargets(others: readonly NodeRole[], to: number | undefined): num
   );
 }
 
+export const withoutCtdbd = ({ reason }: NoAnswer): SetupError =>
+  new SetupError('handover-ctdb', reason, 'run this as root on a node where ctdb status works');
+
 /** @throws {SetupError} when CTDB or the target is not fit */
 export async function planHandover(to: number | undefined, tools: HandoverTools): Promise<Plan> {
   const { run } = tools;
   const [version, leader, nodes] = await Promise.all([
-    runCtdb(run, ['version']).then(outputOf),
+    ctdbVersion(run),
     ctdbLeader(run),
     readLeaderRoles(run),
   ]);
   // Before 4.16 the lock does not decide the election, and the commands have other names.
-  if (version !== undefined && /^4\.(\d|1[0-5])\./.test(version))
+  if (version !== undefined && isBefore(version, '4.16'))
     throw new SetupError('handover-version', `CTDB ${version} is too old`, 'upgrade to 4.16 or later');
   const notReady = (message: string, remedy = 'see ctdb status, and try again'): SetupError =>
     new SetupError('handover-ctdb', message, remedy);
-  if (leader.kind === 'silent')
-    throw notReady('ctdbd on this node does not answer', 'run this as root on a node where CTDB runs');
+  if (leader.kind === 'silent') throw withoutCtdbd(leader);
   if (leader.kind === 'none') throw notReady('CTDB has no leader');
   if (to === leader.pnn) return { leader: to, targets: [to], bystanders: [] };
   // An election waits for a silent node until CTDB has given it up.

@@ -39,7 +39,7 @@ test('CTDB without a leader is told from one that does not run', async () => {
   assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 4 leader': '2\n' })), { kind: 'leader', pnn: 2 });
   assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 4 recmaster': '2\n' })), { kind: 'leader', pnn: 2 });
   assert.deepEqual(await ctdbLeader(runs({ 'ctdb -T 4 pnn': '0\n' })), { kind: 'none' });
-  assert.deepEqual(await ctdbLeader(runs({})), { kind: 'silent' });
+  assert.equal((await ctdbLeader(runs({}))).kind, 'silent');
 });
 
 test('CTDB tells the number of the holder: by the address of its host, or the own one', async () => {
