@@ -2,6 +2,14 @@ import js from '@eslint/js';
 import globals from 'globals';
 import tseslint from 'typescript-eslint';
 
+// A time that has passed, such as `tookMs` or `performance.now() - startMs`, where an assertion wants it to be small.
+const CLOCK = `CallExpression:matches([callee.object.name='performance'], [callee.name='monotonicMs'])`;
+const TIME = `:matches(${CLOCK}, Identifier[name=/[a-z]Ms$/])`;
+const limitOn = (time) => ({
+  selector: `CallExpression[callee.object.name='assert'] BinaryExpression[operator=/^</] > .left:matches(${time}, :has(${time}))`,
+  message: 'State a limit in real time with assertWithin, in a test with "[real time]" in its name.',
+});
+
 export default tseslint.config(
   { ignores: ['dist/', 'node_modules/', '.cache/'] },
   js.configs.recommended,
@@ -23,5 +31,11 @@ export default tseslint.config(
   {
     files: ['test/**/*.ts', '**/*.mjs', '**/*.cjs', '**/*.js'],
     languageOptions: { parser: tseslint.parser, globals: globals.node },
+  },
+  // The lanes of `npm test`: see test/support/real-time.ts. Most times in unit tests come from a fake clock.
+  { files: ['test/unit/**/*.ts'], rules: { 'no-restricted-syntax': ['error', limitOn(CLOCK)] } },
+  {
+    files: ['test/{integration,conformance}/**/*.ts'],
+    rules: { 'no-restricted-syntax': ['error', limitOn(TIME)] },
   },
 );

@@ -1,20 +1,18 @@
 #!/usr/bin/env bash
 # What `npm test` runs: the set-up, the build, then all unit, integration and conformance tests.
 # Arguments are files to run instead of all of them. Tests that cannot run here are listed at the end; with CI=true they fail.
+# LANE=real-time or LANE=parallel runs only that lane.
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"
 cd "$checkout"
+[[ ${LANE-} =~ ^(|real-time|parallel)$ ]] || fail "LANE is \"$LANE\", want real-time or parallel"
 
-# They flood the helper, measure it to a few tenths of a second, or need a second of etcd's processor time for a login,
-# and so get the machine for themselves.
-alone=(test/conformance/{hostile,name-servers,supported}.test.ts)
 if [ $# -gt 0 ]; then
-  alone=() files=("$@")
+  files=("$@")
 else
   shopt -s globstar nullglob
-  files=(test/unit/**/*.test.ts test/integration/**/*.test.ts test/conformance/**/*.test.ts)
-  mapfile -t files < <(printf '%s\n' "${files[@]}" | grep -vxF "$(printf '%s\n' "${alone[@]}")")
+  files=(test/{unit,integration,conformance}/**/*.test.ts)
 fi
 
 if grep -q support/monitoring "${files[@]}"; then test/setup.sh --prometheus; else test/setup.sh; fi
@@ -25,15 +23,26 @@ if [ $# -eq 0 ] && ! { unshare --net --mount true || unshare --map-root-user --n
 fi
 
 records=$(mktemp -d)
-trap 'rm -rf "$records"' EXIT; status=0
-run() { # so many files at a time
-  node --test --test-concurrency="$1" --test-timeout=300000 \
+trap 'rm -rf "$records"' EXIT
+status=0
+# Usage: run_lane NAME OPTION… FILE…
+run_lane() {
+  local began=$SECONDS
+  TEST_LANE=$1 node --test --test-timeout=300000 \
     --test-reporter=tap --test-reporter-destination="$records/$1" \
     --test-reporter=spec --test-reporter-destination=stdout "${@:2}" || status=$?
+  printf 'The %s lane took %d s\n' "$1" $((SECONDS - began))
 }
-if [ ${#alone[@]} -gt 0 ]; then run 1 "${alone[@]}"; fi
-# Most of them wait for etcd or for a lease. More than three would starve those that measure time on two cores.
-run 3 "${files[@]}"
+# test/support/real-time.ts describes the lanes. The first comes before any other test can have left work for the machine.
+mark='\[real time\]'
+mapfile -t timed < <(grep -l "$mark" "${files[@]}")
+if [ "${LANE-}" != parallel ] && [ ${#timed[@]} -gt 0 ]; then
+  run_lane real-time --test-concurrency=1 --test-name-pattern="$mark" "${timed[@]}"
+fi
+if [ "${LANE-}" != real-time ]; then
+  # Most of them wait for etcd or for a lease, so two cores are enough for four.
+  run_lane parallel --test-concurrency=4 --test-skip-pattern="$mark" "${files[@]}"
+fi
 if skipped=$(grep -rhE '^ *(not )?ok .* # (SKIP|TODO)' "$records"); then
   printf '\nNot run:\n'
   sed -E 's/^ *(not )?ok [0-9]+ - /  /; s/ # (SKIP|TODO)/:/' <<<"$skipped"

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { hang, NEEDS_FUSE, withFuseOn } from '../support/fuse.ts';
@@ -11,6 +12,7 @@ import { addLogins, ROOT } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { inOwnMounts, inPidNamespace } from '../support/namespaces.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { ANSWER_MS, assertWithin, RELEASE_MS } from '../support/real-time.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -19,13 +21,44 @@ const TTL_S = 3;
 const folder = await temporaryDirectory('containers');
 
 /** Long enough for the lease to end, were it not renewed. */
-async function twoTtl() {
-  const fromMs = performance.now();
-  const isOver = () => performance.now() > fromMs + 2_000 * TTL_S;
-  await waitFor('two TTL', isOver, { withinMs: 4_000 * TTL_S });
-}
+const twoTtl = () => delay(2_000 * TTL_S);
 
 void describe('in a container', { concurrency: 3 }, () => {
+  test('a /proc of another pid namespace: a living holder is not taken for dead', async () => {
+    await using bench = await LockBench.alone({}, inPidNamespace('asChildWithForeignProc'));
+    const holder = await bench.hold();
+    await waitFor('the warning', () => holder.stderr.includes('[warn-proc]'));
+    for (let round = 0; round < 3; round += 1) await bench.contend();
+    await bench.renewed();
+    assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
+    assert.equal((await holder.release()).status, 0);
+  });
+
+  test(
+    'ProcSubset=pid: the lock works, and the holder says what it cannot do',
+    { skip: process.getuid() !== 0 && 'needs root' },
+    async () => {
+      const subset = inOwnMounts('mount -t proc -o subset=pid proc /proc');
+      await using bench = await LockBench.alone({}, subset);
+      const holder = await bench.hold();
+      await waitFor('the warnings', () => holder.stderr.includes('[warn-uptime]'));
+      assert.match(holder.stderr, /ProcSubset.*\[warn-proc\]$/m);
+      await bench.contend();
+      assert.equal((await holder.release()).status, 0);
+    },
+  );
+
+  test('a parent that is PID 1 and reads the answer is a parent', async () => {
+    await using bench = await LockBench.alone({}, inPidNamespace('asInit'));
+    const holder = await bench.hold();
+    await bench.contend();
+    assert.equal((await holder.release()).status, 0);
+    assert.deepEqual([holder.stderr, await bench.leftovers()], ['', []]);
+  });
+});
+
+// Each mostly waits.
+void describe('beside a file system that hangs [real time]', { concurrency: 3 }, () => {
   test(
     'an lxcfs that hangs on /proc/uptime: a frozen helper is killed before its lease ends',
     NEEDS_FUSE,
@@ -69,39 +102,6 @@ void describe('in a container', { concurrency: 3 }, () => {
     },
   );
 
-  test('a /proc of another pid namespace: a living holder is not taken for dead', async () => {
-    await using bench = await LockBench.alone({}, inPidNamespace('asChildWithForeignProc'));
-    const holder = await bench.hold();
-    await waitFor('the warning', () => holder.stderr.includes('[warn-proc]'));
-    for (let round = 0; round < 3; round += 1) await bench.contend();
-    await bench.renewed();
-    assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
-    assert.equal((await holder.release()).status, 0);
-  });
-
-  test(
-    'ProcSubset=pid: the lock works, and the holder says what it cannot do',
-    { skip: process.getuid() !== 0 && 'needs root' },
-    async () => {
-      const subset = inOwnMounts('mount -t proc -o subset=pid proc /proc');
-      await using bench = await LockBench.alone({}, subset);
-      const holder = await bench.hold();
-      await waitFor('the warnings', () => holder.stderr.includes('[warn-uptime]'));
-      assert.match(holder.stderr, /ProcSubset.*\[warn-proc\]$/m);
-      assert.equal(await (await bench.run()).answer(), '1');
-      assert.equal((await holder.release()).status, 0);
-    },
-  );
-
-  test('a parent that is PID 1 and reads the answer is a parent', async () => {
-    await using bench = await LockBench.alone({}, inPidNamespace('asInit'));
-    const holder = await bench.hold();
-    const contender = await bench.run();
-    assert.equal(await contender.answer(), '1', contender.stderr);
-    assert.equal((await holder.release()).status, 0);
-    assert.deepEqual([holder.stderr, await bench.leftovers()], ['', []]);
-  });
-
   test(
     'a ca_cert and a password_file that hang under a holder, which must connect and log in again, cost it nothing',
     NEEDS_FUSE,
@@ -139,27 +139,32 @@ void describe('in a container', { concurrency: 3 }, () => {
         assert.equal(holder.endOfFileAtMs, undefined, holder.stderr);
       }
       assert.equal((await holder.release()).status, 0);
+      assertWithin(RELEASE_MS, holder.releaseTookMs);
     },
   );
-});
 
-for (const [what, settings] of [
-  ['a configuration', undefined],
-  ['a ca_cert', (path) => ({ ca_cert: path, protocol: 'https' })],
-  ['a password_file', (path) => ({ password_file: path, username: 'samba' })],
-]) {
-  test(`${what} whose file system hangs is named within 4 s, and the process ends`, NEEDS_FUSE, async () => {
-    const path = join(folder, `hung-file-${what.split(' ')[1]}`);
-    writeFileSync(path, '', { mode: 0o600 });
-    const own = { hosts: '127.0.0.1:1', netbios_name: 'HUNG', ...settings?.(path) };
-    await using base = await HelperBase.make(own, withFuseOn(path, `${path}.pid`));
-    await hang(`${path}.pid`);
-    const helper = await base.run({ args: settings === undefined ? ['-c', path] : [] });
-    assert.equal(await helper.answer(4_000), '3', helper.stderr);
-    // By itself, or by the SIGTERM with which CTDB answers the byte.
-    await helper.exited(2_000);
-    assert.match(helper.stderr, / \[conf-hung\]\n$/);
-    assert.ok(helper.stderr.includes(path), helper.stderr);
-    assert.equal(helper.stderrLines.length, 1, helper.stderr);
-  });
-}
+  for (const [what, settings] of [
+    ['a configuration', undefined],
+    ['a ca_cert', (path) => ({ ca_cert: path, protocol: 'https' })],
+    ['a password_file', (path) => ({ password_file: path, username: 'samba' })],
+  ]) {
+    test(
+      `${what} whose file system hangs is named within 4 s, and the process ends`,
+      NEEDS_FUSE,
+      async () => {
+        const path = join(folder, `hung-file-${what.split(' ')[1]}`);
+        writeFileSync(path, '', { mode: 0o600 });
+        const own = { hosts: '127.0.0.1:1', netbios_name: 'HUNG', ...settings?.(path) };
+        await using base = await HelperBase.make(own, withFuseOn(path, `${path}.pid`));
+        await hang(`${path}.pid`);
+        const helper = await base.run({ args: settings === undefined ? ['-c', path] : [] });
+        assert.equal(await helper.answer(ANSWER_MS), '3', helper.stderr);
+        // By itself, or by the SIGTERM with which CTDB answers the byte.
+        await helper.exited(RELEASE_MS);
+        assert.match(helper.stderr, / \[conf-hung\]\n$/);
+        assert.ok(helper.stderr.includes(path), helper.stderr);
+        assert.equal(helper.stderrLines.length, 1, helper.stderr);
+      },
+    );
+  }
+});

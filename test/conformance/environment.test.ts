@@ -8,6 +8,7 @@ import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { inPidNamespace, mayChroot } from '../support/namespaces.ts';
 import { runChecked } from '../support/processes.ts';
+import { assertWithin, AT_ONCE_MS, RELEASE_MS } from '../support/real-time.ts';
 
 const INSTALLED = '/usr/libexec/ctdb/ctdb_etcd_lock';
 
@@ -161,8 +162,7 @@ void describe('whatever CTDB’s environment is', () => {
   test('a PID namespace, as in a container whose PID 1 is not ctdbd', async () => {
     await using bench = await LockBench.make(cluster, {}, inPidNamespace('asChild'));
     const holder = await bench.hold();
-    const contender = await bench.run();
-    assert.equal(await contender.answer(), '1', contender.stderr);
+    await bench.contend();
     assert.equal((await holder.release()).status, 0);
     assert.deepEqual(await bench.leftovers(), []);
   });
@@ -215,30 +215,27 @@ void describe('a signal', () => {
   });
 
   for (const signal of ['SIGTERM', 'SIGINT']) {
-    test(`${signal} while holding: key and lease are gone at the exit, within 2 s`, async () => {
+    test(`${signal} while holding: key and lease are gone at the exit, within 2 s [real time]`, async () => {
       await using bench = await LockBench.make(cluster);
       const holder = await bench.hold();
-      const sentAtMs = performance.now();
       holder.signal(signal);
       assert.equal((await holder.exited()).status, 0);
-      assert.ok(performance.now() - sentAtMs < 2_000);
+      assertWithin(RELEASE_MS, holder.releaseTookMs);
       assert.deepEqual(await bench.leftovers(), []);
     });
   }
 
-  test('SIGTERM while etcd is silent: exit within 2 s all the same', async () => {
+  test('SIGTERM while etcd is silent: exit within 2 s all the same [real time]', async () => {
     await using frozen = await EtcdCluster.start();
     await using bench = await LockBench.make(frozen);
     const holder = await bench.hold();
     frozen.member(0).freeze();
-    const sentAtMs = performance.now();
     assert.equal((await holder.release()).status, 0);
-    const tookMs = performance.now() - sentAtMs;
-    assert.ok(tookMs < 2_300, `${tookMs} ms`);
+    assertWithin(RELEASE_MS, holder.releaseTookMs);
     frozen.member(0).thaw();
   });
 
-  test('a second SIGTERM, half a second after the first, ends it at once while etcd is silent', async () => {
+  test('a second SIGTERM, half a second after the first, ends it at once while etcd is silent [real time]', async () => {
     await using frozen = await EtcdCluster.start();
     await using bench = await LockBench.make(frozen);
     const holder = await bench.hold();
@@ -247,15 +244,13 @@ void describe('a signal', () => {
     // Its stdout ends before etcd is asked: only then has the first signal been taken in for sure.
     await holder.endOfFile();
     await delay(600);
-    const secondAtMs = performance.now();
     holder.signal('SIGTERM');
     await holder.exited();
-    const tookMs = performance.now() - secondAtMs;
-    assert.ok(tookMs < 500, `${tookMs} ms`);
+    assertWithin(AT_ONCE_MS, holder.releaseTookMs);
     frozen.member(0).thaw();
   });
 
-  test('the SIGTERM that CTDB adds at the end of stdout does not cut the release short', async () => {
+  test('the SIGTERM that CTDB adds at the end of stdout does not cut the release short [real time]', async () => {
     await using bench = await LockBench.make(cluster);
     for (let round = 0; round < 5; round += 1) {
       const holder = await bench.hold();

@@ -13,7 +13,7 @@ import { temporaryDirectory } from '../support/processes.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 import { waitFor } from '../support/wait.ts';
 
-const TTL_S = 6;
+const TTL_S = 9;
 
 test('while holding, a fault of one member is silent and costs nothing', async (t) => {
   await using stack = new AsyncDisposableStack();

@@ -7,25 +7,21 @@ import { freePort } from '../support/ports.ts';
 import { run } from '../support/processes.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { inPidNamespace } from '../support/namespaces.ts';
+import { ANSWER_MS, assertWithin } from '../support/real-time.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 
-// src/config/timing.ts: the first byte, whatever happens, and what a busy machine may add to it.
-const ANSWER_MS = 4_000;
-const SLACK_MS = 300;
-
-/** The helper, run without CTDB's SIGTERM, answered 3 in time, said one line and exited with 3. Returns the line. */
+/** The helper, run without CTDB's SIGTERM, answered 3, said one line and exited with 3. */
 async function failed(bench, options = {}) {
   const helper = await bench.run({ ...options, autoTerm: false });
   const answer = await helper.answer();
   assert.equal(answer, '3', helper.stderr);
-  assert.ok(helper.tookMs < ANSWER_MS + SLACK_MS);
   const exit = await helper.exited();
   assert.equal(exit.status, 3, JSON.stringify(exit));
   assert.equal(helper.bytes, '3');
   const [line, ...more] = helper.stderrLines;
   assert.deepEqual(more, [], 'one line and no more');
   assert.ok(line !== undefined && line !== '' && Buffer.byteLength(line) < 1_000, line);
-  return line;
+  return helper;
 }
 
 void describe('an error', () => {
@@ -56,7 +52,7 @@ void describe('an error', () => {
   test('a mistake in the config is named with its file and line', async () => {
     await using bench = await LockBench.make(cluster);
     await writeFile(bench.configFile, '\n\nlock_ttl = soon\n');
-    const text = await failed(bench);
+    const { stderr: text } = await failed(bench);
     for (const value of [bench.configFile, 'line 3', 'lock_ttl', '"soon"'])
       assert.ok(text.includes(value), text);
     assert.deepEqual(await bench.leftovers(), []);
@@ -64,7 +60,7 @@ void describe('an error', () => {
 
   test('in the config: the file that -c names is missing', async () => {
     await using bench = await LockBench.make(cluster);
-    const text = await failed(bench, { args: ['-c', '/nonexistent/etcd'] });
+    const { stderr: text } = await failed(bench, { args: ['-c', '/nonexistent/etcd'] });
     assert.ok(text.includes('/nonexistent/etcd'), text);
   });
 
@@ -89,47 +85,9 @@ void describe('an error', () => {
 
   test('no lock name: neither netbios_name nor testparm', async () => {
     await using bench = await LockBench.make(cluster, { netbios_name: undefined });
-    const text = await failed(bench, { env: { PATH: '/nonexistent' } });
+    const { stderr: text } = await failed(bench, { env: { PATH: '/nonexistent' } });
     assert.match(text, /netbios_name/);
     assert.deepEqual(await bench.leftovers(), []);
-  });
-
-  test('no lock name: testparm hangs', async () => {
-    await using bench = await LockBench.make(cluster, { netbios_name: undefined });
-    const bin = await bench.script('testparm', 'exec sleep 60');
-    const text = await failed(bench, { env: { PATH: `${bin}:/usr/bin:/bin` } });
-    assert.match(text, /netbios_name/);
-  });
-
-  test('nobody listens on any endpoint', async () => {
-    const hosts = `127.0.0.1:${await freePort()},127.0.0.1:${await freePort()}`;
-    await using bench = await LockBench.make(cluster, { hosts });
-    const text = await failed(bench);
-    for (const host of hosts.split(',')) assert.ok(text.includes(host), text);
-  });
-
-  test('an endpoint that accepts connections and never says a word', async () => {
-    await using proxy = await TcpProxy.start(cluster.member(0).endpoint);
-    proxy.blackHole();
-    await using bench = await LockBench.make(cluster, { hosts: proxy.endpoint });
-    const text = await failed(bench);
-    assert.ok(text.includes(proxy.endpoint), text);
-    proxy.resume();
-    assert.deepEqual(await bench.leftovers(), []);
-  });
-
-  test('etcd is frozen', async () => {
-    await using frozen = await EtcdCluster.start({ members: 3 });
-    await using bench = await LockBench.make(frozen);
-    for (const member of frozen.members) member.freeze();
-    await failed(bench);
-    for (const member of frozen.members) member.thaw();
-  });
-
-  test('a host name that does not resolve', async () => {
-    await using bench = await LockBench.make(cluster, { hosts: 'no-such-host.invalid' });
-    const text = await failed(bench);
-    assert.match(text, /no-such-host\.invalid/);
   });
 
   test('the parent has died before the helper looks, and PID 1 has adopted it', async () => {
@@ -142,5 +100,55 @@ void describe('an error', () => {
     assert.equal(stdout, '3');
     assert.match(stderr, /PID 1.* \[take-pid1\]$/m);
     assert.deepEqual(await bench.leftovers(), []);
+  });
+});
+
+// Each mostly waits.
+void describe('an error that takes its time [real time]', { concurrency: 3 }, () => {
+  const cluster = EtcdCluster.forSuite();
+
+  /** Resolves to the line. */
+  async function failedInTime(bench, options) {
+    const helper = await failed(bench, options);
+    assertWithin(ANSWER_MS, helper.tookMs);
+    return helper.stderr;
+  }
+
+  test('no lock name: testparm hangs', async () => {
+    await using bench = await LockBench.make(cluster, { netbios_name: undefined });
+    const bin = await bench.script('testparm', 'exec sleep 60');
+    const text = await failedInTime(bench, { env: { PATH: `${bin}:/usr/bin:/bin` } });
+    assert.match(text, /netbios_name/);
+  });
+
+  test('nobody listens on any endpoint', async () => {
+    const hosts = `127.0.0.1:${await freePort()},127.0.0.1:${await freePort()}`;
+    await using bench = await LockBench.make(cluster, { hosts });
+    const text = await failedInTime(bench);
+    for (const host of hosts.split(',')) assert.ok(text.includes(host), text);
+  });
+
+  test('an endpoint that accepts connections and never says a word', async () => {
+    await using proxy = await TcpProxy.start(cluster.member(0).endpoint);
+    proxy.blackHole();
+    await using bench = await LockBench.make(cluster, { hosts: proxy.endpoint });
+    const text = await failedInTime(bench);
+    assert.ok(text.includes(proxy.endpoint), text);
+    proxy.resume();
+    assert.deepEqual(await bench.leftovers(), []);
+  });
+
+  test('etcd is frozen', async () => {
+    await using frozen = await EtcdCluster.start({ members: 3 });
+    await using bench = await LockBench.make(frozen);
+    for (const member of frozen.members) member.freeze();
+    await failedInTime(bench);
+    for (const member of frozen.members) member.thaw();
+  });
+
+  test('a host name that does not resolve', async () => {
+    await using bench = await LockBench.make(cluster, { hosts: 'no-such-host.invalid' });
+    const text = await failedInTime(bench);
+    assert.match(text, /no-such-host\.invalid/);
   });
 });

@@ -11,13 +11,11 @@ import { HelperBase } from '../support/helper-base.ts';
 import { HOSTILITIES, HostileEndpoint } from '../support/hostile.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { ANSWER_MS, assertWithin } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 const ROUNDS = Number(process.env['HOSTILE_ROUNDS'] ?? '1');
 
-// src/config/timing.ts, and what a busy machine may add to it.
-const ANSWER_MS = 4_000;
-const SLACK_MS = 500;
 const LOOK_EVERY_MS = 10;
 
 /** Follows the peak of a process's memory, VmHWM in kB, until it is gone. */
@@ -69,9 +67,8 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
       protocol: 'https',
       ca_cert: caFile,
     });
-    const helper = await base.run();
+    const helper = await base.hold();
     const peak = peakOf(helper);
-    assert.equal(await helper.answer(), '0', helper.stderr);
     await helper.release();
     normal = peak();
     assert.ok(normal > 10_000, `a peak of ${normal} kB is no peak`);
@@ -94,7 +91,7 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
   });
 
   for (const [index, hostility] of HOSTILITIES.entries()) {
-    test(`${hostility.kind}, before a good one: the lock is taken, and nothing said`, async () => {
+    test(`${hostility.kind}, before a good one: the lock is taken, and nothing said [real time]`, async () => {
       await using endpoint = await HostileEndpoint.start(hostility, 1, tls);
       const scheme = hostility.secure === true ? 'https' : 'http';
       // Several good ones: with one alone, a silent stranger could be another store, and the lock would be refused.
@@ -104,17 +101,15 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
         ca_cert: caFile,
         netbios_name: `BEFORE${index}`,
       });
-      const helper = await base.run();
+      const helper = await base.hold();
       const peak = peakOf(helper);
-      assert.equal(await helper.answer(), '0', helper.stderr);
-      assert.ok(helper.tookMs < ANSWER_MS + SLACK_MS);
       assert.equal((await helper.release()).status, 0);
       assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
       assert.ok(peak() < 2 * normal);
       assert.ok(endpoint.met() > 0);
     });
 
-    test(`${hostility.kind}: 3, in time, in one line, in little memory`, async (t) => {
+    test(`${hostility.kind}: 3, in time, in one line, in little memory [real time]`, async (t) => {
       for (let seed = 1; seed <= ROUNDS; seed += 1) {
         await using endpoint = await HostileEndpoint.start(hostility, seed, tls);
         await using base = await HelperBase.make(settingsOf(hostility, endpoint.endpoint));
@@ -128,7 +123,7 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
         t.diagnostic(facts.trimEnd().slice(0, 300));
         assert.equal(answer, '3', facts);
         assert.deepEqual([helper.bytes, exit.status], ['3', 3], facts);
-        assert.ok(tookMs < ANSWER_MS + SLACK_MS, facts);
+        assertWithin(ANSWER_MS, tookMs, facts);
         assert.ok(kB < 2 * normal, `twice the normal peak of ${normal} kB: ${facts}`);
         const [line = '', ...more] = helper.stderrLines;
         assert.deepEqual(more, []);

@@ -22,9 +22,7 @@ for (const release of ETCD_RELEASES) {
       const [acquired] = await once(etcdctl.stdout ?? etcdctl, 'data');
       assert.ok(acquired.toString().startsWith(bench.directory), acquired.toString());
 
-      const contender = await bench.run();
-      assert.equal(await contender.answer(), '1', contender.stderr);
-      await contender.exited();
+      await bench.contend();
       const [lease] = await cluster.leases();
       assert.deepEqual(await cluster.leases(), [lease], 'only etcdctl’s lease is left');
 

@@ -8,12 +8,7 @@ import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { startNameServer, testWithOwnNames, withNameServers } from '../support/own-names.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-
-// src/config/timing.ts, and what a busy machine may add to it.
-const ANSWER_MS = 4_000;
-const SLACK_MS = 300;
-// What half an answer may cost beside a whole one.
-const EXTRA_MS = 1_000;
+import { ANSWER_MS, assertWithin, AT_ONCE_MS, HEDGE_MS } from '../support/real-time.ts';
 
 testWithOwnNames(import.meta.url, () => {
   let caFile;
@@ -62,12 +57,12 @@ testWithOwnNames(import.meta.url, () => {
   const assertRefused = (t, helper, id) => {
     t.diagnostic(`${helper.tookMs.toFixed(0)} ms: ${helper.stderr.trimEnd()}`);
     assert.deepEqual([helper.bytes, helper.exit.status], ['3', 3]);
-    assert.ok(helper.tookMs < ANSWER_MS + SLACK_MS, `${helper.tookMs} ms`);
+    assertWithin(ANSWER_MS, helper.tookMs);
     assert.equal(helper.stderrLines.length, 1, helper.stderr);
     assert.ok(helper.stderr.endsWith(`[${id}]\n`), helper.stderr);
   };
 
-  void describe('a name server, by the clock,', () => {
+  void describe('[real time] a name server', () => {
     for (const [type, members] of [
       ['aaaa', 1],
       ['aaaa', 3],
@@ -81,17 +76,17 @@ testWithOwnNames(import.meta.url, () => {
         dns.drops.add(type);
         const tookMs = await slowestTake(dns, hosts);
         t.diagnostic(`${normalMs.toFixed(0)} ms with whole answers, ${tookMs.toFixed(0)} ms with half`);
-        assert.ok(tookMs < normalMs + EXTRA_MS, `${tookMs} ms, normally ${normalMs} ms`);
+        assertWithin(AT_ONCE_MS, tookMs - normalMs);
       });
     }
 
     test('that is silent about two of three names: the third does not queue behind them', async (t) => {
       await using dns = await startNameServer();
       for (const name of ['m0.test', 'm1.test']) dns.dropsNames.add(name);
-      // The member that has a name is asked after two hedges of 250 ms.
+      // The member that has a name is asked after two hedges.
       const tookMs = await slowestTake(dns, hostsOf(four));
       t.diagnostic(`${tookMs.toFixed(0)} ms`);
-      assert.ok(tookMs < 2 * EXTRA_MS, `${tookMs} ms`);
+      assertWithin(2 * HEDGE_MS + AT_ONCE_MS, tookMs);
     });
 
     for (const mood of ['late', 'truncates']) {
@@ -113,7 +108,7 @@ testWithOwnNames(import.meta.url, () => {
       ['otherName', 'net-dns'],
     ]) {
       for (const members of [1, 3]) {
-        test(`whose mood is "${mood}", ${members} endpoints: 3, in time, ${id}`, async (t) => {
+        test(`whose mood is "${mood}", ${members} endpoints: 3, in time, ${id} [real time]`, async (t) => {
           await using dns = await startNameServer();
           dns.mood = mood;
           assertRefused(t, await start(dns, { hosts: hostsOf(four, members) }), id);
@@ -155,7 +150,7 @@ testWithOwnNames(import.meta.url, () => {
       ['answers', undefined],
       ['truncates', undefined],
     ]) {
-      test(`asked for SRV records, and its mood is "${mood}": ${id ?? '0'}, and check agrees`, async (t) => {
+      test(`asked for SRV records, and its mood is "${mood}": ${id ?? '0'}, and check agrees [real time]`, async (t) => {
         await using dns = await startNameServer();
         const srv = four.members.map(({ clientPort }, index) => ({
           host: `m${index}.test`,

@@ -5,20 +5,12 @@ import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { renewedOnce } from '../support/live-cluster.ts';
-import { monotonicMs } from '../support/mutex-parent.ts';
 import { startNameServer, testWithOwnNames, withNameServers } from '../support/own-names.ts';
 import { runChecked } from '../support/processes.ts';
+import { ANSWER_MS, assertWithin, AT_ONCE_MS, RELEASE_MS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 const DIRECTORY = '/_locks/_ctdb/NAMES/';
-
-// src/config/timing.ts, and what a busy machine may add to it.
-const ANSWER_MS = 4_000;
-const SLACK_MS = 300;
-// A silent DNS is waited for by nobody who ends. The resolver would take 12 s for three servers and a domain to search in.
-const EXIT_MS = 2_000;
-// src/etcd/srv.ts waits for 2 s.
-const EXIT_OF_SRV_MS = 1_500;
 
 /** A helper of its own that asks these name servers. */
 async function start(stack, settings, ...servers) {
@@ -28,7 +20,7 @@ async function start(stack, settings, ...servers) {
 
 /** Takes the lock; `held` makes sure that it is still the same one, and is renewed. */
 async function hold(stack, cluster, dns, hosts) {
-  const base = await HelperBase.make({ netbios_name: 'NAMES', hosts }, withNameServers(dns));
+  const base = await HelperBase.make({ netbios_name: 'NAMES', hosts, lock_ttl: 60 }, withNameServers(dns));
   const helper = await stack.use(base).hold();
   const [first] = await cluster.keys(DIRECTORY);
   const held = async () => {
@@ -99,20 +91,21 @@ testWithOwnNames(import.meta.url, () => {
     }
   });
 
-  test('a dead name server before a good one: the lock is taken in time', async () => {
+  test('a dead name server before a good one: the lock is taken in time [real time]', async () => {
     await using stack = new AsyncDisposableStack();
     const [dead, good] = [stack.use(await startNameServer()), stack.use(await startNameServer())];
     dead.mood = 'silent';
     const cluster = stack.use(await startCluster());
     const helper = await start(stack, { hosts: `m0.test:${cluster.member(0).clientPort}` }, dead, good);
     assert.equal(await helper.answer(), '0', helper.stderr);
-    assert.ok(helper.tookMs < ANSWER_MS + SLACK_MS);
+    assertWithin(ANSWER_MS, helper.tookMs);
     assert.ok(dead.asked.includes('m0.test'));
     await helper.release();
     assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
   });
 
-  void describe('while the name server is silent,', () => {
+  // The resolver would take 12 s for three servers and a domain to search in, and src/etcd/srv.ts waits for 2 s.
+  void describe('[real time] while the name server is silent,', () => {
     /** A helper that asks three name servers, none of which answers. */
     const startInSilence = async (stack, settings) => {
       const servers = await Promise.all([1, 2, 3].map(() => startNameServer()));
@@ -124,25 +117,23 @@ testWithOwnNames(import.meta.url, () => {
       await using stack = new AsyncDisposableStack();
       const { helper } = await startInSilence(stack, { hosts: 'm0.test:2379' });
       assert.equal(await helper.answer(), '3');
-      assert.ok(helper.tookMs < ANSWER_MS + SLACK_MS);
+      assertWithin(ANSWER_MS, helper.tookMs);
       const { status, atMs } = await helper.exited();
       assert.equal(status, 3);
-      assert.ok(atMs - helper.answeredAtMs < EXIT_MS, `${atMs - helper.answeredAtMs} ms`);
+      assertWithin(RELEASE_MS, atMs - helper.answeredAtMs);
       assert.match(helper.stderr, /^.*m0\.test:2379.* \[net-dns\]\n$/);
     });
 
     for (const [settings, name, exitMs] of [
-      [{ hosts: 'm0.test:2379' }, 'm0.test', EXIT_MS],
-      [{ srv_domain: 'cluster.test' }, '_etcd-client._tcp.cluster.test', EXIT_OF_SRV_MS],
+      [{ hosts: 'm0.test:2379' }, 'm0.test', RELEASE_MS],
+      [{ srv_domain: 'cluster.test' }, '_etcd-client._tcp.cluster.test', AT_ONCE_MS],
     ]) {
       test(`SIGTERM ends the helper that asks for ${name}, without waiting`, async () => {
         await using stack = new AsyncDisposableStack();
         const { dns, helper } = await startInSilence(stack, settings);
         await waitFor('DNS is asked', () => dns.asked.includes(name));
-        const toldAtMs = monotonicMs();
-        const exit = await helper.release();
-        assert.equal(exit.status, 0);
-        assert.ok(exit.atMs - toldAtMs < exitMs, `${exit.atMs - toldAtMs} ms`);
+        assert.equal((await helper.release()).status, 0);
+        assertWithin(exitMs, helper.releaseTookMs);
         assert.deepEqual([helper.bytes, helper.stderr], ['', '']);
       });
     }

@@ -10,6 +10,7 @@ import { HelperBase } from '../support/helper-base.ts';
 import { addLogins, counterOf, renewedOnce, ROOT, setPassword } from '../support/live-cluster.ts';
 import { monotonicMs } from '../support/mutex-parent.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 const DIRECTORY = '/_locks/_ctdb/PASSWORD/';
@@ -17,7 +18,6 @@ const TTL_MS = 9_000;
 // docs/safety.md: a sixth of the lease is the margin, and a renewal is sent every 2 s.
 const WINDOW_MS = TTL_MS - TTL_MS / 6;
 const REFRESH_MS = 2_000;
-const SLACK_MS = 500;
 
 void describe('a password that is changed under a holder', () => {
   const cluster = EtcdCluster.forSuite({ release: LATEST_RELEASE });
@@ -46,7 +46,7 @@ void describe('a password that is changed under a holder', () => {
   });
 
   test('costs nothing when password_file follows before the deadline', async () => {
-    await using base = await HelperBase.make(settings());
+    await using base = await HelperBase.make({ ...settings(), lock_ttl: 60 });
     const helper = await hold(base);
     const [key] = await cluster.keys(DIRECTORY, ROOT);
     const before = await refusals();
@@ -61,7 +61,7 @@ void describe('a password that is changed under a holder', () => {
     assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
   });
 
-  test('costs the lock at the deadline and not before, with logins tried at a moderate pace', async (t) => {
+  test('costs the lock at the deadline and not before, with logins tried at a moderate pace [real time]', async (t) => {
     await using base = await HelperBase.make(settings());
     const helper = await hold(base);
     const before = await refusals();
@@ -71,16 +71,14 @@ void describe('a password that is changed under a holder', () => {
     const lostAtMs = await helper.endOfFile(15_000);
     await helper.exited();
     // The last renewal was sent at most one refresh before the change, and at the latest while it was made.
-    assert.ok(
-      lostAtMs >= changedAtMs - REFRESH_MS + WINDOW_MS - SLACK_MS,
-      `${lostAtMs - changedAtMs} ms after`,
-    );
-    assert.ok(lostAtMs <= doneAtMs + WINDOW_MS + SLACK_MS, `${lostAtMs - doneAtMs} ms after`);
+    const keptMs = lostAtMs - changedAtMs;
+    assert.ok(keptMs >= WINDOW_MS - REFRESH_MS, `${keptMs} ms after`);
+    assertWithin(WINDOW_MS + AT_ONCE_MS, lostAtMs - doneAtMs);
     assert.equal(helper.stderrLines.length, 1, helper.stderr);
     assert.match(helper.stderr, /^.*password.* \[lost-deadline\]/);
     assert.doesNotMatch(helper.stderr, /\b(old|new)\b/);
     const tried = (await refusals()) - before;
-    t.diagnostic(`lost ${Math.round(lostAtMs - changedAtMs)} ms after the change, ${tried} logins tried`);
+    t.diagnostic(`lost ${Math.round(keptMs)} ms after the change, ${tried} logins tried`);
     assert.ok(tried >= 3 && tried <= 30, `${tried} logins`);
   });
 });

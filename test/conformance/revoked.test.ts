@@ -5,12 +5,10 @@ import { Authority } from '../support/certificates.ts';
 import { EtcdCluster, ETCD_RELEASES } from '../support/etcd-cluster.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { ANSWER_MS, assertWithin } from '../support/real-time.ts';
 
-// src/config/timing.ts, and what a busy machine may add to it. The member hangs up without a reason, as one that restarts
-// does, so it is asked again until the time is up.
-const ANSWER_MS = 4_300;
-
-void describe('a client certificate', () => {
+// The member hangs up without a reason, as one that restarts does, so it is asked again until the time is up.
+void describe('a client certificate [real time]', { concurrency: true }, () => {
   for (const release of ETCD_RELEASES) {
     test(`that is revoked, etcd ${release}: 3 in time, in one line that says so; a good one still gives 0`, async (t) => {
       const authority = await Authority.make(await temporaryDirectory('revoked'), 'authority');
@@ -29,7 +27,7 @@ void describe('a client certificate', () => {
       await using base = await HelperBase.make(settingsOf(revoked));
       const refused = await base.refuse('net-plain', 'tls-refused-cert');
       t.diagnostic(`${refused.tookMs.toFixed(0)} ms ${refused.stderr.trimEnd()}`);
-      assert.ok(refused.tookMs < ANSWER_MS, `${refused.tookMs} ms`);
+      assertWithin(ANSWER_MS, refused.tookMs);
       assert.equal(refused.stderrLines.length, 1, refused.stderr);
       await base.configure(settingsOf(good));
       await (await base.hold()).release();

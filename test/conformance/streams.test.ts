@@ -114,13 +114,13 @@ void describe('stdout and stderr', () => {
   });
 
   test('on a terminal the helper says what its 0 means, and Ctrl-C ends it', async () => {
-    await using bench = await LockBench.make(cluster);
+    // The lease outlasts the test, so only a release frees the lock.
+    await using bench = await LockBench.make(cluster, { lock_ttl: 300 });
     await runOnTerminal([], bench.environment, async (seen) => {
       await seen(/Ctrl-C \[info-took\]\s+0\s+.*\[info-took\]/);
       return '\u0003';
     });
-    // Within the time for a release, and not by the end of the lease.
-    await waitFor('it lets go', async () => (await bench.leftovers()).length === 0, { withinMs: 2_000 });
+    await waitFor('it lets go', async () => (await bench.leftovers()).length === 0);
   });
 
   test('a holder keeps no inherited descriptor above 2, and none of its children has its stdout', async () => {
@@ -153,7 +153,7 @@ void describe('stdout and stderr', () => {
     const contender = await bench.run({ args: ['-vvv'], stderr: 'full', autoTerm: false });
     assert.equal(await contender.answer(), '1');
     assert.equal((await contender.exited()).status, 1);
-    const exit = await holder.release(2_500);
+    const exit = await holder.release();
     assert.equal(exit.status, 0);
     assert.deepEqual(await bench.leftovers(), []);
   });

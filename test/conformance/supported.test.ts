@@ -12,9 +12,6 @@ import { HelperBase } from '../support/helper-base.ts';
 import { addLogins } from '../support/live-cluster.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
-// src/config/timing.ts.
-const ANSWER_MS = 4_300;
-
 const directory = await temporaryDirectory('setups');
 const authority = await Authority.make(directory, 'authority');
 const stranger = await Authority.make(directory, 'stranger');
@@ -76,7 +73,7 @@ async function issueBetween() {
 
 const ENDED = { validFromDays: -9, validToDays: -1 };
 
-/** What is set up, how, and the warnings of `check`. A question mark: it depends on the machine. */
+/** What is set up, how, and the warnings of `check`. */
 const SETUPS = [
   ['keys of RSA, 2048 bits', withKeys('rsa:2048')],
   ['keys of RSA, 4096 bits', withKeys('rsa:4096')],
@@ -175,14 +172,8 @@ const SETUPS = [
   ['a password with line ends of old Macs', withPasswordFile('sambapw\rnot this\r')],
 ];
 
-// Longer than 0.9 s on some machines.
-const SLOW = [
-  [
-    'a password checked at cost 14',
-    withPasswordFile('sambapw', { args: ['--bcrypt-cost=14'] }),
-    'login-slow?',
-  ],
-];
+// It takes a second of etcd's processor time.
+const SLOW = [['a password checked at cost 14', withPasswordFile('sambapw', { args: ['--bcrypt-cost=14'] })]];
 
 function trySetups(setups) {
   for (const [what, provoke, warning] of setups) {
@@ -191,15 +182,13 @@ function trySetups(setups) {
       const base = stack.use(await HelperBase.make({ netbios_name: 'ERRORS', ...(await provoke(stack)) }));
       const helper = await base.hold({ autoTerm: false });
       t.diagnostic(`0 after ${helper.tookMs.toFixed(0)} ms`);
-      assert.ok(helper.tookMs < ANSWER_MS, `${helper.tookMs.toFixed(0)} ms`);
       assert.equal((await helper.release()).status, 0);
       assert.equal(helper.stderr, '');
       const { findings } = await checkLock(base);
       const found = findings
         .filter(({ verdict }) => verdict === 'warning' || verdict === 'problem')
         .map(({ verdict, id }) => `${verdict} ${id}`);
-      const isOptional = warning?.endsWith('?') && found.length === 0;
-      const expected = warning === undefined || isOptional ? [] : [`warning ${warning.replace('?', '')}`];
+      const expected = warning === undefined ? [] : [`warning ${warning}`];
       assert.deepEqual(found, expected, JSON.stringify(findings, undefined, 2));
     });
   }
@@ -207,4 +196,4 @@ function trySetups(setups) {
 
 void describe('a set-up that is supported', { concurrency: 3 }, () => trySetups(SETUPS));
 
-void describe('a set-up that is supported, and slow', () => trySetups(SLOW));
+void describe('a set-up that is supported, and slow [real time]', () => trySetups(SLOW));

@@ -1,9 +1,12 @@
 // Golden transcripts after samba's ctdb/tests/UNIT/cunit/cluster_mutex_002.sh, told by the packed binary.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { BEAT_MS } from '../../src/base/clock.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { isRunning } from '../support/processes.ts';
+import { RELEASE_MS } from '../support/real-time.ts';
 import { Story } from '../support/story.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -52,23 +55,24 @@ void describe('what CTDB sees of the helper', () => {
     });
 
   test('lock-wait-unlock: the lock outlives its lease', async () => {
-    await using bench = await LockBench.make(cluster, { lock_ttl: 5, refresh: 1 });
+    await using bench = await LockBench.make(cluster, { lock_ttl: 9 });
     const story = new Story(bench);
     const attempt = await story.lock();
     const created = await bench.key();
-    const until = performance.now() + 7_000;
-    await waitFor('the lease’s time is over', () => performance.now() > until, { withinMs: 8_000 });
+    await delay(11_000);
     assert.deepEqual(await bench.key(), created);
     await attempt.unlock();
     assert.deepEqual(story.transcript, ['LOCK', 'UNLOCK']);
   });
 
-  test('lock-ppid-gone-lock-unlock: the lock is free within 3 s of the parent’s SIGKILL', async () => {
+  test('lock-ppid-gone-lock-unlock: the lock is free within 2.5 s of the parent’s SIGKILL [real time]', async () => {
     await using bench = await LockBench.make(cluster);
     const story = new Story(bench);
     const attempt = await story.lock();
     await bench.parent.kill();
-    await waitFor('the helper is gone', () => !isRunning(attempt.helper.pid), { withinMs: 3_000 });
+    await waitFor('the helper is gone', () => !isRunning(attempt.helper.pid), {
+      withinMs: BEAT_MS + RELEASE_MS,
+    });
     assert.deepEqual(await bench.leftovers(), []);
     bench.restartParent();
     await (await story.lock()).unlock();
@@ -95,7 +99,7 @@ void describe('what CTDB sees of the helper', () => {
     assert.deepEqual(story.transcript, ['LOCK', 'LOCK', 'UNLOCK']);
   });
 
-  test('twenty helpers back to back, each started while the one before still lets go', async () => {
+  test('twenty helpers back to back, each started while the one before still lets go [real time]', async () => {
     await using bench = await LockBench.make(cluster);
     const helpers = [];
     for (let round = 0; round < 20; round += 1) {
@@ -112,9 +116,7 @@ void describe('what CTDB sees of the helper', () => {
     await using bench = await LockBench.make(cluster);
     const holder = await bench.hold();
     for (let round = 0; round < 20; round += 1) {
-      const contender = await bench.run();
-      assert.equal(await contender.answer(), '1', `round ${round}: ${contender.stderr}`);
-      await contender.exited();
+      await bench.contend();
       assert.deepEqual((await bench.leftovers()).length, 2, `round ${round}`);
     }
     await holder.release();

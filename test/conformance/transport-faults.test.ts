@@ -8,6 +8,7 @@ import { Bed, QUICK } from '../fault/transport/bed.ts';
 import { FAULTS } from '../fault/transport/faults.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { addLogins, counterOf } from '../support/live-cluster.ts';
+import { assertWithin } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 const IS_FULL = process.env['FULL_LENGTH'] !== undefined;
@@ -39,7 +40,7 @@ void describe(
   'with a quorum in reach',
   { concurrency: 3, skip: process.getuid() !== 0 && 'needs root' },
   () => {
-    test("the lock is kept while the members' machines reboot in turn", async () => {
+    test("the lock is kept while the members' machines reboot in turn [real time]", async () => {
       await using bed = await Bed.make();
       await bed.hold(IS_FULL ? {} : QUICK);
       const first = await memberInUse(bed);
@@ -52,7 +53,7 @@ void describe(
       }
     });
 
-    test('the lock is kept behind a load balancer when the member in use loses its peers', async () => {
+    test('the lock is kept behind a load balancer when the member in use loses its peers [real time]', async () => {
       await using bed = await Bed.make();
       const { cluster } = bed;
       // The member knows that it has no raft leader before the next renewal, which so meets refusals and no silence.
@@ -61,7 +62,7 @@ void describe(
       await bed.renewed();
     });
 
-    test('a longer lock_ttl keeps the lock when each round trip to the raft leader takes 0.6 s', async () => {
+    test('a longer lock_ttl keeps the lock when each round trip to the raft leader takes 0.6 s [real time]', async () => {
       await using bed = await Bed.make();
       await bed.hold({ lock_ttl: 30 });
       const leader = bed.hosts[await bed.cluster.leaderIndex()];
@@ -81,7 +82,7 @@ void describe(
       }
     });
 
-    test('with dial_timeout, the dials stop when a frozen member is back', async () => {
+    test('with dial_timeout, the dials stop when a frozen member is back [real time]', async () => {
       await using bed = await Bed.make({ members: 1 });
       await bed.hold({ lock_ttl: 30, refresh: 0.2, read_timeout: 0.5, dial_timeout: 1 });
       const thaw = FAULTS.freeze(bed, 0);
@@ -93,7 +94,7 @@ void describe(
     });
 
     for (const fault of ['refuse', 'drop']) {
-      test(`a dead member (${fault}) costs two sockets and a dial a second at most`, async (context) => {
+      test(`a dead member (${fault}) costs two sockets and a dial a second at most [real time]`, async (context) => {
         await using bed = await Bed.make({ tls: true });
         await FAULTS[fault](bed, 0);
         await bed.hold();
@@ -104,7 +105,7 @@ void describe(
         await healthy.hold();
         const [deadMs, healthyMs] = await Promise.all([bed, healthy].map(processorMs));
         context.diagnostic(`processor time: ${deadMs} ms a minute, ${healthyMs} ms with all members`);
-        assert.ok(deadMs <= 2 * healthyMs);
+        assertWithin(2 * healthyMs, deadMs);
       });
     }
 
@@ -130,28 +131,28 @@ void describe(
     ]) {
       test(`a deletion is seen long before the next renewal when the watch has broken ${what}`, async () => {
         await using bed = await Bed.make({ members });
-        const holder = await bed.hold({ lock_ttl: 30, refresh: 20 });
+        const holder = await bed.hold({ lock_ttl: 300, refresh: 200 });
         const relay = bed.relays[await memberInUse(bed)];
         for (const command of ['put a 1', 'put a 2', 'compact 4'])
           await bed.cluster.etcdctl(command.split(' '));
         breakWatch(relay);
         await bed.holdFor(1_000);
         await bed.cluster.etcdctl(['del', '--prefix', '/_locks/']);
-        await holder.endOfFile(2_000);
+        await holder.endOfFile();
         assert.equal((await holder.exited()).status, 4);
       });
     }
 
     for (const tls of [false, true]) {
-      test(`the watch does not delay a restart of the only endpoint${tls ? ', with TLS' : ''}`, async () => {
+      test(`the watch does not delay a restart of the only endpoint${tls ? ', with TLS' : ''} [real time]`, async () => {
         await using bed = await Bed.make({ members: 1, release: LATEST_RELEASE, tls });
         await bed.hold({ hosts: bed.cluster.hosts, ...(!IS_FULL && QUICK) });
         for (let round = 0; round < (IS_FULL ? 8 : 1); round += 1) {
           await memberInUse(bed);
           const startMs = performance.now();
           const start = await FAULTS.restart(bed, 0);
-          const stopMs = performance.now() - startMs;
-          assert.ok(stopMs < 3_000, `etcd took ${stopMs} ms to stop`);
+          // etcd would wait 7 s for a stream that stays open.
+          assertWithin(3_000, performance.now() - startMs);
           await start();
           await bed.renewed();
         }

@@ -47,14 +47,13 @@ void describe('two nodes', () => {
     'that are clones with one boot ID: the dead holder of one is not judged by the other',
     { skip: process.getuid() !== 0 && 'needs root' },
     async () => {
-      const settings = { hosts: clusters[0].hosts, netbios_name: 'CLONES' };
+      const settings = { hosts: clusters[0].hosts, netbios_name: 'CLONES', lock_ttl: 120 };
       await using first = await HelperBase.make(settings, onHost('fs1'));
       await using clone = await HelperBase.make(settings, onHost('fs2'));
       const holder = await first.hold();
       process.kill(holder.pid, 'SIGKILL');
       await holder.exited();
-      const contender = await clone.run();
-      assert.equal(await contender.answer(), '1', contender.stderr);
+      await clone.contend();
       await (await first.hold()).release();
     },
   );

@@ -30,7 +30,7 @@ async function livesOn(bench, holder) {
 void describe('the watchdog', () => {
   const cluster = EtcdCluster.forSuite();
 
-  test('a helper that is frozen for three TTL is killed before its lease ends, and the next one holds after that', async () => {
+  test('a helper that is frozen for three TTL is killed before its lease ends, and the next one holds after that [real time]', async () => {
     await using bench = await LockBench.make(cluster, { lock_ttl: TTL_S });
     const holder = await bench.hold();
     const lease = (await bench.key())?.leaseHex ?? '';
@@ -53,7 +53,7 @@ void describe('the watchdog', () => {
   });
 
   test('it goes with the helper, whichever way that ends, and leaves no zombie', async () => {
-    await using bench = await LockBench.make(cluster, { lock_ttl: TTL_S });
+    await using bench = await LockBench.make(cluster);
     for (const signal of ['SIGTERM', 'SIGKILL']) {
       const holder = await bench.hold();
       const watchdog = await watchdogOf(holder);
@@ -75,7 +75,7 @@ void describe('the watchdog', () => {
     assert.match(holder.stderr, /^.*SIGKILL.* \[warn-watchdog\]\n$/);
   });
 
-  test('killed, there is another one at once: a helper that is frozen after that is killed too', async () => {
+  test('killed, there is another one at once: a helper that is frozen after that is killed too [real time]', async () => {
     await using bench = await LockBench.make(cluster, { lock_ttl: TTL_S });
     const holder = await bench.hold();
     const lease = (await bench.key())?.leaseHex ?? '';
@@ -89,7 +89,7 @@ void describe('the watchdog', () => {
     assert.equal((await holder.exited()).signal, 'SIGKILL');
   });
 
-  test('a signal to all processes of a cgroup, or to the group of the helper, does not end it', async () => {
+  test('a signal to all processes of a cgroup, or to the group of the helper, does not end it [real time]', async () => {
     await using bench = await LockBench.make(cluster, { lock_ttl: TTL_S });
     const holder = await bench.hold();
     const lease = (await bench.key())?.leaseHex ?? '';
@@ -123,7 +123,7 @@ void describe('the watchdog', () => {
   test('no bash: one warning, and the lock is held', noBash('/dev/null'));
   test('a bash that ends at once: the same', noBash('/bin/false'));
 
-  test('no descriptor left for its pipe: one warning, and the lock is held', async () => {
+  test('no descriptor left for its pipe: one warning, and the lock is held [real time]', async () => {
     await using proxy = await TcpProxy.start(cluster.hosts);
     await using bench = await LockBench.make(cluster, { hosts: proxy.endpoint });
     const holder = await waitFor(

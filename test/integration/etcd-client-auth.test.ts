@@ -8,7 +8,7 @@ import { leaseHex } from '../../src/cluster/member.ts';
 import { Authority } from '../support/certificates.ts';
 import { ETCD_RELEASES, EtcdCluster, etcdPackageVersion } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
-import { addLogins, ROOT } from '../support/live-cluster.ts';
+import { addLogins, loginsOf, ROOT } from '../support/live-cluster.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { errorOf, newLeaseId, reach, recordWatch, withinMs } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
@@ -33,7 +33,7 @@ async function askWhileUsersChange(cluster, member, leaseId) {
   await cluster.etcdctl(['user', 'add', 'other1:pw'], ROOT);
   await member.readOldest(DIRECTORY, withinMs());
   await cluster.etcdctl(['user', 'add', 'other2:pw'], ROOT);
-  assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 20_000);
+  assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 120_000);
   await cluster.etcdctl(['user', 'add', 'other3:pw'], ROOT);
   const { events } = recordWatch(member, `${DIRECTORY}k`, header.revision + 1n);
   await cluster.etcdctl(['put', `${DIRECTORY}k`, 'x'], ROOT);
@@ -58,12 +58,12 @@ void describe('a login', { concurrency: true }, () => {
         member.connect();
         const leaseId = newLeaseId();
         const key = `${DIRECTORY}${leaseHex(leaseId)}`;
-        await member.grant(leaseId, 9_000, withinMs());
+        await member.grant(leaseId, 120_000, withinMs());
         const { header, succeeded } = await member.putIfEmpty(DIRECTORY, key, 'x', leaseId, withinMs());
         assert.ok(succeeded);
         const { events } = recordWatch(member, key, header.revision + 1n);
-        assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 9_000);
-        assert.equal((await member.timeToLive(leaseId, withinMs())).grantedTtlMs, 9_000);
+        assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 120_000);
+        assert.equal((await member.timeToLive(leaseId, withinMs())).grantedTtlMs, 120_000);
         assert.equal((await member.readKey(key, withinMs())).oldest?.leaseId, leaseId);
         assert.equal((await member.confirmKey(key, header.revision, withinMs())).found?.leaseId, leaseId);
         assert.equal((await member.confirmKey(key, 1n, withinMs())).found?.leaseId, leaseId);
@@ -110,7 +110,7 @@ void describe('a login', { concurrency: true }, () => {
 
       test('tokens that expire are renewed in silence, for calls, keepalives and watches', async () => {
         using member = await reach(cluster.hosts, { login: SAMBA });
-        const { leaseId, key, header } = await takeKey(member, 20_000);
+        const { leaseId, key, header } = await takeKey(member, 120_000);
         const ask = {
           keepAlive: () => member.keepAlive(leaseId, withinMs()),
           readKey: () => member.readKey(key, withinMs()),
@@ -130,7 +130,7 @@ void describe('a login', { concurrency: true }, () => {
       test('users and roles that change end no call', async () => {
         using member = await reach(cluster.hosts, { login: SAMBA });
         const leaseId = newLeaseId();
-        await member.grant(leaseId, 20_000, withinMs());
+        await member.grant(leaseId, 120_000, withinMs());
         await askWhileUsersChange(cluster, member, leaseId);
         await cluster.etcdctl(['del', `${DIRECTORY}k`], ROOT);
         await member.revoke(leaseId, withinMs());
@@ -139,48 +139,43 @@ void describe('a login', { concurrency: true }, () => {
       test('the restart of a member ends no login', async () => {
         using member = await reach(cluster.hosts, { login: SAMBA });
         const leaseId = newLeaseId();
-        await member.grant(leaseId, 30_000, withinMs());
+        await member.grant(leaseId, 120_000, withinMs());
         await cluster.member(0).stop('SIGTERM');
         cluster.member(0).start();
         await cluster.member(0).healthy();
         const renewed = await waitFor('the member answers', () =>
           member.keepAlive(leaseId, withinMs()).catch(() => undefined),
         );
-        assert.equal(renewed.ttlMs, 30_000);
+        assert.equal(renewed.ttlMs, 120_000);
         await member.readOldest(DIRECTORY, withinMs());
         await member.revoke(leaseId, withinMs());
       });
 
       test('authentication is switched off and on under a holder', async () => {
         using member = await reach(cluster.hosts, { login: SAMBA });
-        const { leaseId, key } = await takeKey(member, 30_000);
+        const { leaseId, key } = await takeKey(member, 120_000);
         await cluster.etcdctl(['auth', 'disable'], ROOT);
-        assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 30_000);
+        assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 120_000);
         assert.equal((await member.readKey(key, withinMs())).oldest?.leaseId, leaseId);
         await cluster.etcdctl(['auth', 'enable']);
         assert.equal((await member.readKey(key, withinMs())).oldest?.leaseId, leaseId);
-        assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 30_000);
+        assert.equal((await member.keepAlive(leaseId, withinMs())).ttlMs, 120_000);
 
         // The same for one that starts while it is off, and whose login is refused for that.
         await cluster.etcdctl(['auth', 'disable'], ROOT);
         using late = await reach(cluster.hosts, { login: SAMBA });
-        assert.equal((await late.keepAlive(leaseId, withinMs())).ttlMs, 30_000);
+        assert.equal((await late.keepAlive(leaseId, withinMs())).ttlMs, 120_000);
         await cluster.etcdctl(['auth', 'enable']);
         assert.equal((await late.readKey(key, withinMs())).oldest?.leaseId, leaseId);
-        assert.equal((await late.keepAlive(leaseId, withinMs())).ttlMs, 30_000);
+        assert.equal((await late.keepAlive(leaseId, withinMs())).ttlMs, 120_000);
         await late.revoke(leaseId, withinMs());
       });
 
       test('many calls at once share one login', async () => {
         using member = await reach(cluster.hosts, { login: SAMBA });
-        const startedAtMs = performance.now();
-        await member.readOldest(DIRECTORY, withinMs());
-        const oneMs = performance.now() - startedAtMs;
-        using other = await reach(cluster.hosts, { login: SAMBA });
-        const againAtMs = performance.now();
-        await Promise.all(Array.from({ length: 20 }, () => other.readOldest(DIRECTORY, withinMs())));
-        // 20 logins would take 20 times as long: each costs etcd 50 ms and more of one processor.
-        assert.ok(performance.now() - againAtMs < oneMs * 5 + 200);
+        const before = await loginsOf(cluster);
+        await Promise.all(Array.from({ length: 20 }, () => member.readOldest(DIRECTORY, withinMs())));
+        assert.equal(await loginsOf(cluster), before + 1);
       });
     });
   }
@@ -221,7 +216,7 @@ void describe('a login with signed tokens (JWT)', () => {
     await using cluster = await startSigning(2);
     using member = await reach(cluster.hosts, { login: SAMBA });
     const leaseId = newLeaseId();
-    await member.grant(leaseId, 20_000, withinMs());
+    await member.grant(leaseId, 120_000, withinMs());
     for (const call of ['keepAlive', 'timeToLive']) {
       await new Promise((resolve) => setTimeout(resolve, 3_000));
       await member[call](leaseId, withinMs());
@@ -233,7 +228,7 @@ void describe('a login with signed tokens (JWT)', () => {
     await using cluster = await startSigning(60);
     using member = await reach(cluster.hosts, { login: SAMBA });
     const leaseId = newLeaseId();
-    await member.grant(leaseId, 20_000, withinMs());
+    await member.grant(leaseId, 120_000, withinMs());
     await askWhileUsersChange(cluster, member, leaseId);
   });
 });

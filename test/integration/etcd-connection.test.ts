@@ -4,9 +4,11 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { counterOf } from '../support/live-cluster.ts';
-import { spawnTied } from '../support/processes.ts';
+import { processState, spawnTied } from '../support/processes.ts';
+import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 import { errorOf, newLeaseId, reach, recordWatch, withinMs } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
@@ -28,15 +30,10 @@ async function deafPort() {
   const [said] = await once(child.stdout, 'data');
   const port = Number(said.toString());
   child.kill('SIGSTOP');
-  const fillers = [];
-  for (let isFull = false; !isFull;) {
-    const socket = connect(port, '127.0.0.1').on('error', () => undefined);
-    fillers.push(socket);
-    isFull = await Promise.race([
-      once(socket, 'connect').then(() => false),
-      new Promise((resolve) => setTimeout(resolve, 150, true)),
-    ]);
-  }
+  await waitFor('it is frozen', () => processState(child.pid) === 'T');
+  // Linux queues one connection more than the backlog.
+  const fillers = [1, 2].map(() => connect(port, '127.0.0.1').on('error', () => undefined));
+  await Promise.all(fillers.map((socket) => once(socket, 'connect')));
   return {
     port,
     [Symbol.asyncDispose]: async () => {
@@ -90,8 +87,7 @@ void describe('a connection', () => {
       await waitFor('the watch ends', () => events.length > 0);
       assert.match(events.join(), /^end: [^,]+$/);
       proxy.resume();
-      // At once, and without waiting for TCP to find out.
-      await member.readKey(KEY, withinMs(1_000));
+      await member.readKey(KEY, withinMs());
       assert.equal(proxy.accepted, 2);
       await waitFor('the old one is gone', () => proxy.open === 1);
     });
@@ -137,7 +133,7 @@ void describe('a connection', () => {
     proxy.cut();
     assert.equal((await call).kind, 'unavailable');
     proxy.resume();
-    await member.readKey(KEY, withinMs(1_000));
+    await member.readKey(KEY, withinMs());
   });
 
   test('a member that is told to stop ends the watch', async () => {
@@ -150,14 +146,14 @@ void describe('a connection', () => {
     await waitFor('no socket is left', () => socketsTo(own.member(0).clientPort) === 0);
   });
 
-  test('a refused dial fails calls at once, until somebody listens again', async () => {
+  test('a refused dial fails calls at once, until somebody listens again [real time]', async () => {
     await using proxy = await TcpProxy.start(cluster.hosts);
     await proxy.refuse();
     using member = await reach(proxy.endpoint);
     const startedAtMs = performance.now();
     for (let count = 0; count < 5; count += 1)
       assert.equal((await errorOf(member.readKey(KEY, withinMs()))).id, 'net-refused');
-    assert.ok(performance.now() - startedAtMs < 500);
+    assertWithin(500, performance.now() - startedAtMs);
     await proxy.accept();
     await member.readKey(KEY, withinMs());
   });
@@ -172,7 +168,8 @@ void describe('a connection', () => {
     using member = await reach(`127.0.0.1:${server.address().port}`);
     member.connect();
     await waitFor('the first dial', () => dials > 0);
-    await assert.rejects(waitFor('another dial', () => dials > 1, { withinMs: 500 }));
+    await delay(500); // several back-offs of grpc-js
+    assert.equal(dials, 1);
   });
 
   for (const secure of [false, true]) {
@@ -205,7 +202,7 @@ void describe('a connection', () => {
     }
   });
 
-  test('dial_timeout bounds its set-up for all that wait, and its message says so', async () => {
+  test('dial_timeout bounds its set-up for all that wait, and its message says so [real time]', async () => {
     await using proxy = await TcpProxy.start(cluster.hosts);
     proxy.blackHole();
     using member = await reach(proxy.endpoint, { dialTimeoutMs: 200 });
@@ -213,9 +210,10 @@ void describe('a connection', () => {
     const error = await errorOf(member.readKey(KEY, withinMs()));
     assert.deepEqual([error.kind, error.id], ['unavailable', 'net-dial']);
     const tookMs = performance.now() - startedAtMs;
-    assert.ok(tookMs >= 199 && tookMs < 1_000, String(tookMs));
+    assert.ok(tookMs >= 199, String(tookMs));
+    assertWithin(AT_ONCE_MS, tookMs);
     proxy.resume();
-    await member.readKey(KEY, withinMs(2_000));
+    await member.readKey(KEY, withinMs());
   });
 
   test('a watch that is stopped at once is not opened, and one that is stopped later ends at the member', async () => {

@@ -5,6 +5,7 @@ import { describe, test } from 'node:test';
 import { ETCD_RELEASES, EtcdCluster, etcdPackageVersion } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { monotonicMs } from '../support/mutex-parent.ts';
+import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** The releases beside each other: most of it waits for renewals. */
@@ -16,9 +17,7 @@ void describe('the lock', { concurrency: true }, () => {
       test('the lock is taken, denied to a contender, released, and taken again', async () => {
         await using bench = await LockBench.make(cluster);
         const first = await bench.hold();
-        const contender = await bench.run();
-        assert.equal(await contender.answer(), '1', contender.stderr);
-        await contender.exited();
+        const contender = await bench.contend();
         await first.release();
         assert.deepEqual(await bench.leftovers(), []);
         const second = await bench.hold();
@@ -43,14 +42,12 @@ void describe('the lock', { concurrency: true }, () => {
         ['a deleted key', (bench) => ['del', '--prefix', bench.directory]],
         ['a revoked lease', (_, lease) => ['lease', 'revoke', lease]],
       ]) {
-        test(`${what} ends the holder at once, and its lease is not left behind`, async () => {
+        test(`${what} ends the holder at once, and its lease is not left behind [real time]`, async () => {
           await using bench = await LockBench.make(cluster);
           const holder = await bench.hold();
           const lease = (await bench.key())?.leaseHex ?? '';
-          const endedAtMs = monotonicMs();
           await cluster.etcdctl(end(bench, lease));
-          const tookMs = (await holder.endOfFile()) - endedAtMs;
-          assert.ok(tookMs < 1_000, `${tookMs} ms`);
+          await holder.endOfFile(AT_ONCE_MS);
           assert.equal((await holder.exited()).status, 4);
           assert.match(holder.stderr, /^.*\[lost-key\]\n$/);
           assert.deepEqual(await bench.leftovers(), []);
@@ -60,7 +57,7 @@ void describe('the lock', { concurrency: true }, () => {
       for (const fault of ['killed', 'frozen']) {
         for (const index of release === ETCD_RELEASES.at(-1) ? [0, 1, 2] : [0]) {
           test(`member ${index + 1} is ${fault}: the lock is kept, contended and released`, async () => {
-            await using bench = await LockBench.make(cluster);
+            await using bench = await LockBench.make(cluster, { lock_ttl: 60 });
             const holder = await bench.hold();
             const lease = (await bench.key())?.leaseHex ?? '';
             const member = cluster.member(index);
@@ -69,7 +66,7 @@ void describe('the lock', { concurrency: true }, () => {
             if (fault === 'killed') await member.stop();
             else member.freeze();
             try {
-              // A new leader may have to be found; the lease, 9 s, must live through that and be renewed afterwards.
+              // A new leader may have to be found; the lease must live through that and be renewed afterwards.
               let before = Infinity;
               await waitFor(
                 'the lease is renewed without the member',
@@ -83,9 +80,7 @@ void describe('the lock', { concurrency: true }, () => {
                 },
                 { withinMs: 20_000, everyMs: 100 },
               );
-              const contender = await bench.run();
-              assert.equal(await contender.answer(), '1', contender.stderr);
-              await contender.exited();
+              await bench.contend();
               assert.equal((await holder.release()).status, 0);
               assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
             } finally {
@@ -98,7 +93,7 @@ void describe('the lock', { concurrency: true }, () => {
         }
       }
 
-      test('all members frozen: the holder exits before its lease can end, and says why', async () => {
+      test('all members frozen: the holder exits before its lease can end, and says why [real time]', async () => {
         await using bench = await LockBench.make(cluster, { lock_ttl: 6, refresh: 2 });
         const holder = await bench.hold();
         await bench.renewed();
@@ -108,14 +103,14 @@ void describe('the lock', { concurrency: true }, () => {
         const endOfFileAtMs = await holder.endOfFile();
         const exit = await holder.exited();
         for (const member of cluster.members) member.thaw();
-        assert.ok(endOfFileAtMs - frozenAtMs < 6_000, `${endOfFileAtMs - frozenAtMs} ms`);
+        assertWithin(6_000, endOfFileAtMs - frozenAtMs);
         assert.equal(exit.status, 4);
         assert.match(holder.stderr, /^.*\[lost-deadline\]\n$/);
         await Promise.all(cluster.members.map((member) => member.healthy()));
       });
 
       test('all members killed and started again within the lease: the lock is kept', async () => {
-        await using bench = await LockBench.make(cluster, { lock_ttl: 30, refresh: 2 });
+        await using bench = await LockBench.make(cluster, { lock_ttl: 60, refresh: 2 });
         const holder = await bench.hold();
         const created = await bench.key();
         await Promise.all(cluster.members.map((member) => member.stop()));

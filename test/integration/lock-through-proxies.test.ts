@@ -1,12 +1,10 @@
 // The packed binary behind TCP relays that can lose one direction, all packets, or every connection.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { LockBench } from '../support/lock-bench.ts';
+import { ANSWER_MS, assertWithin, AT_ONCE_MS, HEDGE_MS, RELEASE_MS } from '../support/real-time.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
-import { waitFor } from '../support/wait.ts';
-
-// The hedge delay is 250 ms (src/config/timing.ts); a start and a busy machine come on top of it.
-const HEDGED_ANSWER_MS = 1_500;
 
 /** Three members of its own, each behind a relay, and a bench whose helpers know the relays alone. */
 async function makeScene(args = []) {
@@ -65,7 +63,7 @@ void describe('behind a faulty network', { concurrency: 4 }, () => {
     assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
   });
 
-  test('every member refuses connections for 3 s: the lock is kept', async () => {
+  test('every member refuses connections for 3 s: the lock is kept [real time]', async () => {
     await using scene = await makeScene();
     const { bench, proxies } = scene;
     const holder = await bench.hold();
@@ -73,8 +71,7 @@ void describe('behind a faulty network', { concurrency: 4 }, () => {
     await bench.renewed(key?.leaseHex ?? '');
     await Promise.all(proxies.map((proxy) => proxy.refuse()));
     for (const proxy of proxies) proxy.cut();
-    const backAtMs = performance.now() + 3_000;
-    await waitFor('3 s are over', () => performance.now() >= backAtMs);
+    await delay(3_000);
     assert.equal(holder.exit, undefined, holder.stderr);
     await Promise.all(proxies.map((proxy) => proxy.accept()));
     await bench.renewed(key?.leaseHex ?? '');
@@ -84,7 +81,7 @@ void describe('behind a faulty network', { concurrency: 4 }, () => {
   });
 
   for (const direction of ['fromServer', 'toServer']) {
-    test(`cut off for good while holding (${direction}): it exits inside its lease, and says why`, async () => {
+    test(`cut off for good while holding (${direction}): it exits inside its lease, and says why [real time]`, async () => {
       await using scene = await makeScene();
       const { bench, proxies } = scene;
       const holder = await bench.hold();
@@ -99,15 +96,14 @@ void describe('behind a faulty network', { concurrency: 4 }, () => {
   }
 });
 
-void describe('behind a faulty network, in time', () => {
+void describe('behind a faulty network, in time [real time]', { concurrency: 2 }, () => {
   for (const blackHoled of [1, 2]) {
     test(`with ${blackHoled} of 3 members black-holed the lock is taken, denied and released`, async () => {
       await using scene = await makeScene();
       const { bench, proxies } = scene;
       for (const proxy of proxies.slice(0, blackHoled)) proxy.blackHole();
       const holder = await bench.hold();
-      const { tookMs } = holder;
-      assert.ok(tookMs < HEDGED_ANSWER_MS, `${tookMs} ms`);
+      assertWithin(2 * HEDGE_MS + AT_ONCE_MS, holder.tookMs);
       const contender = await bench.run();
       assert.equal(await contender.answer(), '1', contender.stderr);
       await contender.exited();
@@ -135,8 +131,7 @@ void describe('behind a faulty network, in time', () => {
     for (const proxy of proxies) proxy.pause('fromServer');
     const helper = await bench.run({ autoTerm: false });
     assert.equal(await helper.answer(), '3');
-    const { tookMs } = helper;
-    assert.ok(tookMs < 4_300, `${tookMs} ms`);
+    assertWithin(ANSWER_MS, helper.tookMs);
     assert.equal((await helper.exited()).status, 3);
     assert.equal(helper.stderrLines.length, 1);
     assert.deepEqual(await bench.leftovers(), []);
@@ -147,9 +142,8 @@ void describe('behind a faulty network, in time', () => {
     const { bench, proxies } = scene;
     const holder = await bench.hold();
     for (const proxy of proxies) proxy.pause('fromServer');
-    const sentAtMs = performance.now();
     assert.equal((await holder.release()).status, 0);
-    assert.ok(performance.now() - sentAtMs < 2_300);
+    assertWithin(RELEASE_MS, holder.releaseTookMs);
     assert.deepEqual(await bench.leftovers(), []);
   });
 });

@@ -10,6 +10,7 @@ import { DnsServer } from '../support/dns-server.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { testWithOwnNames } from '../support/own-names.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
+import { assertWithin } from '../support/real-time.ts';
 import { NO_TLS_KEYS } from '../support/tls-config.ts';
 import { configWith, disposable, errorOf, reach, withinMs } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
@@ -36,7 +37,7 @@ function inside() {
   const port = (index = 0) => cluster.member(index).clientPort;
 
   void describe('a host name', () => {
-    test('with a dead address costs a quarter of a second for each connection', async () => {
+    test('with a dead address costs a quarter of a second for each connection [real time]', async () => {
       // The system puts 127.0.0.1 before any other address of the loopback (RFC 6724, rule 9): that is the dead one.
       await using good = await EtcdCluster.start({ address: () => '127.0.0.9' });
       const goodPort = good.member(0).clientPort;
@@ -55,7 +56,7 @@ function inside() {
         await call;
       }
       // grpc-js tries the next address when the first has been silent for 250 ms.
-      assert.ok(Math.max(...times) < 700, times.join());
+      assertWithin(3 * 250, Math.max(...times), times.join());
     });
 
     test('leads to its next address after a failure, although the first accepts connections', async (context) => {
@@ -88,7 +89,7 @@ function inside() {
       await waitFor('the member answers', () => member.readKey(KEY, withinMs()).catch(() => undefined));
     });
 
-    test('is remembered when the name server falls silent, also for a new connection', async () => {
+    test('is remembered when the name server falls silent, also for a new connection [real time]', async () => {
       dns.zones.set('silent.test', { addresses: ['127.0.0.1'] });
       using member = await reach(`silent.test:${port()}`);
       await member.readKey(KEY, withinMs());

@@ -7,7 +7,6 @@ import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { addLogins } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
-import { monotonicMs } from '../support/mutex-parent.ts';
 import { freePort } from '../support/ports.ts';
 import { spawnTied } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
@@ -45,10 +44,9 @@ async function isProblemOfCheck(bench) {
   assert.deepEqual([verdict, status], ['problem', 2], JSON.stringify(findings, undefined, 2));
 }
 
-/** Waits until no store has a lease any more. Must be well before the TTL would end one that was left behind. */
+/** Waits until no store has a lease any more. One that was left behind would outlast the wait. */
 async function nothingIsLeft(etcds) {
-  for (const etcd of etcds)
-    await waitFor('no lease is left', async () => (await etcd.leases()).length === 0, { withinMs: 4_000 });
+  for (const etcd of etcds) await waitFor('no lease is left', async () => (await etcd.leases()).length === 0);
 }
 
 const start = (options) => EtcdCluster.start({ release: LATEST_RELEASE, ...options });
@@ -56,7 +54,7 @@ const start = (options) => EtcdCluster.start({ release: LATEST_RELEASE, ...optio
 /** Etcds that were never made one cluster, and a bench whose helpers know them all. */
 async function startSeveral(stack, starts) {
   const etcds = (await Promise.all(starts)).map((etcd) => stack.use(etcd));
-  const bench = stack.use(await LockBench.make(etcds[0]));
+  const bench = stack.use(await LockBench.make(etcds[0], { lock_ttl: 300 }));
   const hosts = etcds.map((etcd) => etcd.hosts);
   await bench.configure({ hosts: hosts.join() });
   return { etcds, bench, hosts };
@@ -124,7 +122,7 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
     await helper.release();
   });
 
-  test('a holder loses the lock when an endpoint that was down comes up as another store', async () => {
+  test('a holder loses the lock when an endpoint that was down comes up as another store [real time]', async () => {
     await using stranger = await start();
     await using bench = await LockBench.alone({}, [], { release: LATEST_RELEASE, members: 3 });
     await bench.configure({ hosts: `${bench.cluster.hosts},${stranger.hosts}` });
@@ -132,12 +130,9 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
     const holder = await bench.hold();
     await new Promise((resolve) => setTimeout(resolve, 3_000));
     assert.equal(holder.stderr, '');
-    const thawedMs = monotonicMs();
     stranger.member(0).thaw();
-    await holder.exited();
-    const tookMs = monotonicMs() - thawedMs;
+    await holder.exited(5_000);
     assert.match(holder.stderr, /\[etcd-stores\]$/m);
-    assert.ok(tookMs < 5_000, `${tookMs} ms`);
     assert.deepEqual(await bench.leftovers(), []);
   });
 });

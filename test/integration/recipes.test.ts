@@ -9,9 +9,7 @@ import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { CERTIFY, MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
-
-// The quickest check of a password: check warns of a slow login, which a busy machine makes of the default cost.
-const QUICK_LOGINS = ['--bcrypt-cost=4'];
+import { SLOWNESS_IDS } from '../support/real-time.ts';
 
 let directory;
 const clusters = [];
@@ -36,7 +34,7 @@ function shell(script) {
 
 async function checkWith(config, cluster) {
   const file = join(directory, 'etcd');
-  await writeFile(file, `${here(config, cluster)}\naccept_warnings = version-bug\n`);
+  await writeFile(file, `${here(config, cluster)}\naccept_warnings = version-bug, ${SLOWNESS_IDS.join()}\n`);
   const { status, stdout, stderr } = await runAdmin(['check', '-c', file], { PATH: '/usr/bin:/bin' });
   assert.equal(stderr, '');
   assert.equal(status, 0, stdout);
@@ -54,7 +52,7 @@ test('the recipes make an etcd with TLS and logins on which check finds nothing'
     join(directory, name),
   );
   const tls = { caFile: caFile ?? '', certFile: certFile ?? '', keyFile: keyFile ?? '' };
-  const cluster = await EtcdCluster.start({ release: LATEST_RELEASE, members: 3, tls, args: QUICK_LOGINS });
+  const cluster = await EtcdCluster.start({ release: LATEST_RELEASE, members: 3, tls });
   clusters.push(cluster);
 
   await shell(here(`${users}\n${look}`, cluster));

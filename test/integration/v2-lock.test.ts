@@ -10,6 +10,7 @@ import { Authority } from '../support/certificates.ts';
 import { EtcdCluster, ETCD_RELEASES } from '../support/etcd-cluster.ts';
 import { needsEtcdOption, releaseThatTakes } from '../support/etcd-programs.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
 import { configWith } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -41,7 +42,7 @@ const findAt = async (endpoints, wishes = {}, by = clock) => {
 const find = (etcd) => findAt(endpointsOf(etcd));
 
 void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
-  void it('is found, with the node that holds it, until it ends', async () => {
+  void it('is found, with the node that holds it, until it ends [real time]', async () => {
     await using etcd = await EtcdCluster.start({
       release: releaseThatTakes('--enable-v2'),
       args: ['--enable-v2'],
@@ -58,12 +59,12 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
     etcd.member(1).freeze();
     const fromMs = clock.now();
     assert.equal(await find(etcd), undefined);
-    assert.ok(clock.now() - fromMs < 600);
+    assertWithin(AT_ONCE_MS, clock.now() - fromMs);
     etcd.member(1).thaw();
   });
 
   // As while a cluster is upgraded to 3.6, which has no API v2.
-  void it('is found where only one member has the API v2, whichever answers first', async () => {
+  void it('is found where only one member has the API v2, whichever answers first [real time]', async () => {
     await using etcd = await EtcdCluster.start({
       release: releaseThatTakes('--enable-v2'),
       memberArgs: (index) => (index === 0 ? ['--enable-v2'] : []),
@@ -73,7 +74,7 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
     for (let count = 0; count < 20; count += 1) assert.deepEqual(await find(etcd), [first, '2']);
   });
 
-  void it('is found with the login of password_file, while a member is down', async () => {
+  void it('is found with the login of password_file, while a member is down [real time]', async () => {
     await using etcd = await EtcdCluster.start({
       release: releaseThatTakes('--enable-v2'),
       args: ['--enable-v2'],

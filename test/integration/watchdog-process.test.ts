@@ -50,7 +50,7 @@ class Watched {
 }
 
 void describe('the watchdog process', () => {
-  test('kills at the instant of the last line, which it has not been woken for', async () => {
+  test('kills at the instant of the last line, which it has not been woken for [real time]', async () => {
     await using watched = new Watched();
     const first = uptime() + 50;
     watched.tell(first);
@@ -90,7 +90,7 @@ void describe('the watchdog process', () => {
     assert.ok(uptime() >= toldAt + 50);
   });
 
-  test('kills in time when it cannot open /proc/uptime any more', async () => {
+  test('kills in time when it cannot open /proc/uptime any more [real time]', async () => {
     await using watched = new Watched();
     const limit = uptime() + 100;
     watched.tell(limit);

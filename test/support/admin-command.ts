@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { helperProgram } from './mutex-parent.ts';
 import { run } from './processes.ts';
+import { patienceMs } from './real-time.ts';
 import { waitFor } from './wait.ts';
 
 /** Runs the packed binary as an administrator does whose output goes into a pipe. */
@@ -19,7 +20,7 @@ export async function runOnTerminal(args, env, typed) {
   child.stdout.setEncoding('utf8').on('data', (text) => (shown += text));
   const seen = (text) => waitFor(`the terminal shows ${text.source}`, () => text.test(shown));
   const closed = new Promise((resolve) => child.once('close', resolve));
-  const limit = setTimeout(() => child.kill('SIGKILL'), 20_000);
+  const limit = setTimeout(() => child.kill('SIGKILL'), patienceMs(20_000));
   child.stdin.write(typeof typed === 'string' ? typed : await typed(seen));
   const status = await closed;
   clearTimeout(limit);

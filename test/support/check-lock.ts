@@ -1,9 +1,10 @@
 import { helperProgram } from './mutex-parent.ts';
 import { run } from './processes.ts';
+import { SLOWNESS_IDS } from './real-time.ts';
 
 // A machine of a test has no CTDB, one member of any etcd release is enough for it, and other tests make it slow.
 const OF_THE_TEST = ({ area, id }) =>
-  area === 'ctdb' || ['members-few', 'connect-slow', 'renewal-slow', 'version-bug'].includes(id);
+  area === 'ctdb' || ['members-few', 'version-bug', ...SLOWNESS_IDS].includes(id);
 
 /**
  * Runs `check` on the configuration that the helper has, where the helper runs.

@@ -2,6 +2,9 @@ import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ctdbEnvironment, isStarved, MutexParent } from './mutex-parent.ts';
 import { removeTemporaryDirectory, temporaryDirectory } from './processes.ts';
+import { needRealTime } from './real-time.ts';
+
+const DEFAULT_TTL_S = 9;
 
 /**
  * A `CTDB_BASE` with a config file for whatever the tests put behind the endpoints, and a parent that runs helpers.
@@ -11,6 +14,7 @@ export class HelperBase {
   /** `CTDB_BASE`. */
   base;
   #wrap;
+  #ttlS;
 
   constructor(base, wrap) {
     this.base = base;
@@ -35,6 +39,7 @@ export class HelperBase {
 
   /** Writes the config file anew; nobody else may read it, for it can hold a password. */
   async configure(settings) {
+    this.#ttlS = settings.lock_ttl;
     const lines = Object.entries(settings).flatMap(([key, value]) =>
       value === undefined ? [] : [`${key} = ${value}\n`],
     );
@@ -56,6 +61,7 @@ export class HelperBase {
 
   /** Runs a helper that has to answer `0`. */
   async hold(options = {}) {
+    if (this.#ttlS < DEFAULT_TTL_S) needRealTime(`A lease of only ${this.#ttlS} s`);
     const helper = await this.#answered(options);
     if (helper.bytes !== '0') throw new Error(`Helper answered "${helper.bytes}": ${helper.stderr}`);
     return helper;

@@ -4,6 +4,7 @@ import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { spawnTied } from './processes.ts';
+import { patienceMs } from './real-time.ts';
 import { within } from './wait.ts';
 
 const PARENT_PROGRAM = fileURLToPath(new URL('./mutex-parent.py', import.meta.url));
@@ -77,6 +78,11 @@ export class Helper {
     return (this.answeredAtMs ?? Infinity) - this.startedAtMs - this.waitedMs;
   }
 
+  /** From the last signal to the exit; infinite before. */
+  get releaseTookMs() {
+    return (this.exit?.atMs ?? Infinity) - this.signalledAtMs;
+  }
+
   /** Takes in one event of the parent. */
   accept(event) {
     if (event.event === 'byte') {
@@ -111,7 +117,8 @@ export class Helper {
   }
 
   /** Resolves when `fact` holds; looked at after each of the helper's events. */
-  async until(what, fact, withinMs) {
+  async until(what, fact, limitMs) {
+    const withinMs = patienceMs(limitMs);
     const wait = async () => {
       while (!fact()) await once(this.#changed, 'change');
     };

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { DnsServer } from './dns-server.ts';
 import { inOwnMounts, inOwnNetwork, withOwnFile } from './namespaces.ts';
 import { run, temporaryDirectory } from './processes.ts';
+import { LANE } from './real-time.ts';
 
 const INSIDE = 'CTDB_ETCD_LOCK_TEST_NAMES';
 
@@ -21,7 +22,9 @@ export function testWithOwnNames(file, inside) {
     inside();
     return;
   }
-  test('names, in a network of their own', async () => {
+  // This test is in both lanes, and passes the choice of tests on.
+  const choice = process.execArgv.filter((option) => /^--test-(name|skip)-pattern=/.test(option));
+  test(`names, in a network of their own${LANE === 'real-time' ? ' [real time]' : ''}`, async () => {
     const directory = await temporaryDirectory('names');
     const resolvConf = join(directory, 'resolv.conf');
     writeFileSync(resolvConf, 'nameserver 127.0.0.1\noptions timeout:1 attempts:1\n');
@@ -35,7 +38,7 @@ export function testWithOwnNames(file, inside) {
     // Without that variable the inner run prints its report as text, which is read here.
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined, [INSIDE]: '1' };
     // A dial to an address that drops all packets would keep the process alive for two minutes.
-    const program = [process.execPath, '--test-force-exit', fileURLToPath(file)];
+    const program = [process.execPath, '--test-force-exit', ...choice, fileURLToPath(file)];
     const [command = '', ...args] = inOwnNetwork(setUp);
     const { status, stdout, stderr } = await run(command, [...args, ...program], { env, limitMs: 200_000 });
     assert.equal(status, 0, `${stdout}\n${stderr}`);

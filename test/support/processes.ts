@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { patienceMs } from './real-time.ts';
 
 const children = new Set();
 const directories = new Set();
@@ -43,7 +44,7 @@ export function removeTemporaryDirectory(directory) {
  * @returns `{ status, signal, stdout, stderr }`; the status is null after a signal
  */
 export function run(command, args, options = {}) {
-  const { limitMs = 20_000, ...spawnOptions } = options;
+  const { limitMs = patienceMs(20_000), ...spawnOptions } = options;
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], ...spawnOptions });
     children.add(child);

@@ -3,6 +3,7 @@ import { EtcdError } from '../../src/base/errors.ts';
 import { leaseIdFrom } from '../../src/cluster/member.ts';
 import { makeMembers } from '../../src/etcd/make-members.ts';
 import { configOf } from './config-text.ts';
+import { patienceMs } from './real-time.ts';
 import { NO_TLS_KEYS } from './tls-config.ts';
 
 /** The configuration of an empty file, without endpoints and a watchdog, and with what is wished. */
@@ -37,7 +38,7 @@ export function disposable(member) {
 }
 
 /** For a call that must end by itself: given up, and its connection with it, after `limitMs`. */
-export function withinMs(limitMs = 5_000, reason = 'timeout') {
+export function withinMs(limitMs = patienceMs(10_000), reason = 'timeout') {
   const controller = new AbortController();
   setTimeout(() => controller.abort(reason), limitMs).unref();
   return { signal: controller.signal };

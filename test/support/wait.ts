@@ -1,11 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { patienceMs } from './real-time.ts';
 
 /**
  * Looks again and again until `look` yields something other than undefined, null or false, and resolves to that.
  * Rejects with `what` and the time when it does not come true in time, or with whatever `look` throws.
  */
 export async function waitFor(what, look, options = {}) {
-  const { withinMs = 10_000, everyMs = 20 } = options;
+  const { everyMs = 20 } = options;
+  const withinMs = patienceMs(options.withinMs ?? 10_000);
   const endMs = performance.now() + withinMs;
   for (;;) {
     // Read first: a look that began in time and came back late says nothing about the end of the time.
@@ -18,7 +20,8 @@ export async function waitFor(what, look, options = {}) {
 }
 
 /** Rejects when `promise` has not settled within the time; `what` names what was awaited. */
-export async function within(what, withinMs, promise) {
+export async function within(what, limitMs, promise) {
+  const withinMs = patienceMs(limitMs);
   const giveUp = new AbortController();
   const late = delay(withinMs, undefined, { signal: giveUp.signal }).then(
     () => {
