@@ -5,6 +5,7 @@ import { removeTemporaryDirectory, temporaryDirectory } from './processes.ts';
 import { needRealTime } from './real-time.ts';
 
 const DEFAULT_TTL_S = 9;
+const STARVED_TRIES = 5;
 
 /**
  * A `CTDB_BASE` with a config file for whatever the tests put behind the endpoints, and a parent that runs helpers.
@@ -51,38 +52,34 @@ export class HelperBase {
     return this.parent.run({ ...options, env: { ...this.environment, ...options.env } });
   }
 
-  /** Runs a helper to its answer, again where the machine had too much else to do for it. */
-  async #answered(options) {
-    for (;;) {
+  /** Runs a helper until `isWanted`, again only where the machine had too much else to do for it. */
+  async #answered(options, isWanted) {
+    for (let tries = 1; ; tries += 1) {
       const helper = await this.run(options);
-      if ((await helper.answer()) !== '3' || !isStarved(helper)) return helper;
+      if ((await helper.answer()) !== '0') await helper.exited();
+      if (isWanted(helper)) return helper;
+      if (helper.bytes !== '3' || !isStarved(helper) || tries === STARVED_TRIES)
+        throw new Error(`Helper answered "${helper.bytes}": ${helper.stderr}`);
     }
   }
 
   /** Runs a helper that has to answer `0`. */
   async hold(options = {}) {
     if (this.#ttlS < DEFAULT_TTL_S) needRealTime(`A lease of only ${this.#ttlS} s`);
-    const helper = await this.#answered(options);
-    if (helper.bytes !== '0') throw new Error(`Helper answered "${helper.bytes}": ${helper.stderr}`);
-    return helper;
+    return this.#answered(options, ({ bytes }) => bytes === '0');
   }
 
   /** Runs a helper that has to answer `1`; resolves when it has ended. */
-  async contend(options = {}) {
-    const helper = await this.#answered(options);
-    if (helper.bytes !== '1') throw new Error(`Helper answered "${helper.bytes}": ${helper.stderr}`);
-    await helper.exited();
-    return helper;
+  contend(options = {}) {
+    return this.#answered(options, ({ bytes }) => bytes === '1');
   }
 
   /** Runs a helper that has to answer `3` and say why in a line with one of these identifiers; resolves when it has ended. */
-  async refuse(...ids) {
-    const helper = await this.#answered();
-    await helper.exited();
-    const id = /\[([a-z0-9-]+)\]\n$/.exec(helper.stderr)?.[1];
-    if (helper.bytes !== '3' || !ids.includes(id))
-      throw new Error(`Helper answered "${helper.bytes}": ${helper.stderr}`);
-    return helper;
+  refuse(...ids) {
+    return this.#answered(
+      {},
+      ({ bytes, stderr }) => bytes === '3' && ids.some((id) => stderr.endsWith(`[${id}]\n`)),
+    );
   }
 
   /** A new parent, also in place of the old one, which was killed. */
