@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
+import { inOwnMounts, inPidNamespace } from '../support/namespaces.ts';
 import { runChecked } from '../support/processes.ts';
+
+const STRACE = (await runChecked('sh', ['-c', 'command -v strace'])).trim();
 
 /** All that a take, a renewal and a release may open, and who wants it. */
 const MAY_OPEN = [
@@ -42,11 +45,10 @@ test('one take, one renewal and one release open nothing and connect to nothing 
   await using cluster = await EtcdCluster.start();
   await using bench = await LockBench.make(cluster);
   const trace = join(bench.base, 'trace');
-  const calls = 'trace=open,openat,creat,connect,bind,listen,execve,unlink,unlinkat,rename,mkdir,write';
+  const calls = 'trace=open,openat,creat,connect,bind,listen,execve,unlink,unlinkat,rename,mkdir';
   // Then strace is the parent, and ends when the helper does.
-  const [strace] = (await runChecked('sh', ['-c', 'command -v strace'])).trim().split('\n');
   const args = ['-f', '-qq', '-s', '4096', '-o', trace, '-e', calls, '-e', 'signal=none', helperProgram()];
-  const holder = await bench.hold({ program: strace ?? '', args });
+  const holder = await bench.hold({ program: STRACE, args });
   const key = await bench.key();
   await bench.renewed(key?.leaseHex ?? '');
   process.kill(Number(key?.value['pid']), 'SIGTERM');
@@ -55,14 +57,6 @@ test('one take, one renewal and one release open nothing and connect to nothing 
 
   const config = bench.configFile;
   const lines = readFileSync(trace, 'utf8').trimEnd().split('\n');
-  // A program that is started has CTDB's pipe until it is executed. Stopped there, it would keep the claim open.
-  const answeredAt = lines.findIndex((line) => / write\(1, "0", 1\b/.test(line));
-  assert.ok(answeredAt > 0);
-  assert.deepEqual(
-    lines.slice(answeredAt).filter((line) => line.includes('execve(')),
-    [],
-    'no program after the 0',
-  );
   const unexpected = lines.filter((line) => {
     const call = /^\d+ +(\w+)\((.*)/.exec(line);
     if (call === null) return !/<\.\.\. \w+ resumed>|\+\+\+/.test(line);
@@ -84,8 +78,6 @@ test('one take, one renewal and one release open nothing and connect to nothing 
       case 'execve':
         // The endpoint is on loopback, so `ctdb` is asked for the nodes.
         return ![helperProgram(), '/bin/bash', '/usr/bin/timeout'].includes(path) && !path.endsWith('/ctdb');
-      case 'write':
-        return false;
       case 'bind':
         return !rest.includes('AF_NETLINK'); // the addresses of this node
       default:
@@ -93,4 +85,36 @@ test('one take, one renewal and one release open nothing and connect to nothing 
     }
   });
   assert.deepEqual(unexpected, []);
+});
+
+// A child has CTDB's pipe until it is executed, and the helper waits for that. Stopped there, it would keep the claim open.
+test('a holder that CTDB has started starts its watchdog and its fence before the 0, and nothing after it', async () => {
+  // The fence outlives the helper. Here it ends with the test, and can reach no process or socket of the machine.
+  const apart = [...inPidNamespace('asChild'), ...inOwnMounts('mount -t tmpfs none /run')];
+  await using bench = await LockBench.alone({}, apart);
+  const [trace, recoverd] = ['trace', 'ctdb_recoverd'].map((name) => join(bench.base, name));
+  // The helper knows CTDB by the name of its parent.
+  symlinkSync(STRACE, recoverd);
+  const calls = 'trace=write,execve,fork,vfork,clone,clone3';
+  await bench.hold({
+    program: recoverd,
+    args: ['-f', '-qq', '-o', trace, '-e', calls, '-e', 'signal=none', helperProgram()],
+    env: { CTDB_SOCKET: join(bench.base, 'ctdbd.socket') },
+  });
+  for (let renewals = 0; renewals < 2; renewals += 1) await bench.renewed();
+
+  const lines = readFileSync(trace, 'utf8').split('\n');
+  const answeredAt = lines.findIndex((line) => / write\(1, "0", 1\b/.test(line));
+  const [before, after] = [lines.slice(0, answeredAt), lines.slice(answeredAt)];
+  for (const shell of ['/bin/bash', '/bin/sh'])
+    assert.ok(
+      before.some((line) => line.includes(` execve("${shell}"`)),
+      `${shell} is not started`,
+    );
+  const isFork = new RegExp(`^${parseInt(after[0])} +(v?fork|clone3?)\\((?!.*CLONE_THREAD)`);
+  assert.ok(before.some((line) => isFork.test(line)));
+  assert.deepEqual(
+    after.filter((line) => isFork.test(line)),
+    [],
+  );
 });
