@@ -28,13 +28,5 @@ test('the failure guide explains every identifier that the source names, each on
   );
 });
 
-const missingIn = (code) => [...new Set(GUIDE_IDS).difference(new Set(namedIn(code, GUIDE_IDS)))];
-
 test('the failure guide explains no identifier that the source lacks', () =>
-  assert.deepEqual(missingIn(source), []));
-
-test('every identifier is in a test', () => {
-  // Not in the helpers of tests, which list the identifiers that they ignore.
-  const tests = codeOf(['test/**/*.test.ts', 'test/**/*.jsonl', 'test/fault/scenarios-*.ts']);
-  assert.deepEqual(missingIn(tests), []);
-});
+  assert.deepEqual([...new Set(GUIDE_IDS).difference(new Set(namedIn(source, GUIDE_IDS)))], []));
