@@ -1,25 +1,70 @@
-// A needless fence is a fault too. The tests of elections, recoveries and etcd's troubles also fail on one (`Judge`).
+// A needless stop is a fault too. The tests of elections, recoveries and etcd's troubles also fail on one (`Judge`).
 import assert from 'node:assert/strict';
 import { appendFile, mkdir, writeFile } from 'node:fs/promises';
-import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { childrenOf, processState, spawnTied } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
 import { Bed, SHORT, startEtcd } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
 import { eventNamed } from './support/events.ts';
 import { Judge } from './support/judge.ts';
+import { burden } from './support/load.ts';
 import { sendSignal } from './support/node.ts';
-import { BANNED, FENCED } from './support/partition.ts';
 import { Scene } from './support/scene.ts';
+import { withMemberOf } from './support/scripts.ts';
+import { stage } from './support/stage.ts';
+import { BANNED, FENCED } from './support/log.ts';
 
 const long = SHORT ? () => undefined : it;
 
-/** The running fences of a node, without the shell that waits beside a holder. */
-const fencesOn = (node) => node.processes().filter(({ command }) => command.startsWith(`${HELPER} --fence`));
-
 const zombiesBelow = (pid) => (processState(pid) === 'Z' ? [pid] : childrenOf(pid).flatMap(zombiesBelow));
+
+/** etcd is silent until each node has failed in two elections. */
+const etcdIsAway = (trial) => ({
+  fault: () => trial.etcd.members.forEach((member) => trial.hang(member)),
+  lasts: () => {
+    const hasFailedTwice = (node) => trial.judge.lines(/^Unable to take/, [node]).length >= 2;
+    return waitFor('elections fail', () => trial.ctdb.nodes.every(hasFailedTwice), {
+      withinMs: 60_000,
+      everyMs: 250,
+    });
+  },
+});
+
+stage('nobody stops', {}, (scene) => {
+  scene.long('when etcd is away', (trial, play) => play(etcdIsAway(trial)));
+
+  for (const role of ['leader', 'other'])
+    scene.long(
+      `when ${role === 'leader' ? 'the leader' : 'a follower'} loses its power, with its member`,
+      (trial, play) => {
+        const node = trial[role];
+        return play(withMemberOf(trial, node, { lost: [node], fault: () => trial.powerOff(node) }));
+      },
+    );
+});
+
+stage('with the default profile, nobody stops', { profile: 'default' }, (scene) => {
+  scene.long("when the leader's network is gone for 10 s, with its member", (trial, play) => {
+    const { leader, other, network } = trial;
+    const script = { fault: () => network.cut(leader, 'nodes', 'etcd'), lasts: () => delay(10_000) };
+    return play({
+      ...withMemberOf(trial, leader, script),
+      plans: trial.ctdb.nodes.flatMap((node) => trial.plansOf(node, node === leader ? other : leader)),
+    });
+  });
+
+  scene.long('when etcd is away on a busy machine', async (trial, play) => {
+    const script = etcdIsAway(trial);
+    const fault = () => {
+      trial.defer(burden(16));
+      script.fault();
+    };
+    await play({ ...script, fault });
+  });
+});
 
 void describe('no healthy node is fenced', () => {
   let scene;
@@ -28,8 +73,7 @@ void describe('no healthy node is fenced', () => {
 
   before(async () => {
     const etcd = await startEtcd();
-    // With -vv each fence logs its verdicts.
-    ctdb = await CtdbCluster.boot({ etcd, lockArguments: '-vv', tunables: { RerecoveryTimeout: 1 } });
+    ctdb = await CtdbCluster.boot({ etcd, tunables: { RerecoveryTimeout: 1 } });
     scene = new Scene(new Bed(etcd, ctdb), () => 0);
     for (const { plan } of ctdb.nodes) await appendFile(join(plan.directory, 'etc/nodes'), '#10.66.250.1\n');
   });
@@ -37,7 +81,7 @@ void describe('no healthy node is fenced', () => {
   beforeEach(() => (judge = new Judge(ctdb)));
   afterEach(async () => {
     await scene.calm();
-    await waitFor('all fences have exited', () => ctdb.nodes.flatMap(fencesOn).length === 0, {
+    await waitFor('each node has one fence', () => ctdb.nodes.every((node) => node.fences().length === 1), {
       everyMs: 250,
     });
     assert.deepEqual(judge.lines(/\[fence-/), []);
@@ -52,47 +96,24 @@ void describe('no healthy node is fenced', () => {
     await first.reconnect('etcd');
   });
 
-  async function withoutEtcd() {
+  void it('by an outage of etcd, with a deleted entry in the nodes file', async () => {
     for (const member of scene.etcd.members) member.freeze();
     try {
-      const hasFailedTwice = (node) => node.log.grep(/^Unable to take/, judge.since(node)).length >= 2;
-      await waitFor('elections fail', () => ctdb.nodes.every(hasFailedTwice), {
-        withinMs: 60_000,
-        everyMs: 250,
-      });
-      for (const node of ctdb.nodes) {
-        await judge.awaitLine(/^Fence: safe.*unreachable/, [node]);
-        await waitFor('one fence watches', () => fencesOn(node).length === 1);
-      }
+      await etcdIsAway({ ctdb, judge }).lasts();
     } finally {
       for (const member of scene.etcd.members) member.thaw();
     }
-  }
-
-  void it('by an outage of etcd, with a deleted entry in the nodes file', withoutEtcd);
-
-  long('by an outage of etcd on a busy machine', async () => {
-    const loops = Array.from({ length: 8 * availableParallelism() }, () =>
-      // A session each, because the kernel can share the processors among sessions.
-      spawnTied('sh', ['-c', 'while :; do :; done'], { stdio: 'ignore', detached: true }),
-    );
-    try {
-      await withoutEtcd();
-    } finally {
-      for (const loop of loops) loop.kill('SIGKILL');
-    }
   });
 
-  void it('while a node is down, by an election, the lock check, or a helper that is run by hand', async () => {
+  void it('by an election while a node is down, where the fence exits with ctdbd and a helper that is run by hand starts none', async () => {
     const { leader, other, third } = scene;
     await third.ctdb('shutdown');
+    await waitFor('nothing is left on the node', () => third.processes().length === 0);
     await ctdb.allOk([leader, other]);
-    await other.cut('etcd');
-    assert.equal((await other.run(HELPER, ['-vv'])).stdout, '3');
-    assert.deepEqual(fencesOn(other), []);
-    await other.reconnect('etcd');
+    assert.equal((await third.run(HELPER, [])).stdout, '1');
+    assert.deepEqual(third.fences(), []);
     sendSignal(leader.holder().pid, 'SIGTERM');
-    await judge.awaitLine(/^Fence: has-leader/, [leader]);
+    await judge.awaitLine(/^Took cluster lock/);
     await third.startCtdb();
   });
 
@@ -109,18 +130,6 @@ void describe('no healthy node is fenced', () => {
     await judge.awaitLine(/\[lost-parent\]$/, [scene.leader]);
     await judge.awaitLine(/^Took cluster lock/);
     await judge.awaitLine(/^monitor_cluster starting/, [scene.leader]);
-  });
-
-  void it("and an administrator's ban is not shortened", async () => {
-    const { leader } = scene;
-    const holder = leader.holder();
-    const shell = leader.processes().find(({ command }) => command.includes('ctdb_etcd_lock-fence'));
-    await leader.cut('nodes', 'etcd');
-    await leader.run('ctdb', ['-T', '1', 'ban', '600']);
-    sendSignal(holder.pid, 'SIGKILL');
-    await waitFor('the fence has run', () => !leader.processes().some(({ pid }) => pid === shell.pid));
-    assert.deepEqual(judge.lines(BANNED), [`node ${leader.pnn}: Banning this node for 600 seconds`]);
-    await leader.reconnect('nodes', 'etcd');
   });
 });
 

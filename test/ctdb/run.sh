@@ -3,10 +3,12 @@
 # touched, and several of these can run side by side.
 #
 # Usage: test/ctdb/run.sh test [--short] [--jobs N] [FILE…]
-#        test/ctdb/run.sh bench|soak [ARGUMENTS]
+#        test/ctdb/run.sh bench|soak|cost [ARGUMENTS]
 #   --short   fewer repetitions
 #   --jobs N  so many files at a time, each in namespaces of its own; 1 unless said otherwise, because the tests measure
 #             time, and three nodes with their etcd keep two cores busy at moments
+# CTDB_HELPER names another binary. CTDB_PROFILE=default and CTDB_LOCK=fcntl change the clusters of the fence's scenes, and
+# NODE_TEST_ARGS=--test-name-pattern=REGEX chooses among the tests.
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
@@ -29,7 +31,7 @@ run_file() {
   return "$status"
 }
 
-what=${1:?test, bench or soak}
+what=${1:?test, bench, soak or cost}
 shift
 
 case $what in
@@ -49,12 +51,12 @@ case $what in
     export -f apart run_file
     printf '%s\0' "$@" | xargs -0 -n 1 -P "$jobs" bash -c 'run_file "$1"' bash
     ;;
-  bench | soak)
+  bench | soak | cost)
     test/ctdb/setup.sh ${CTDB_SETUP_ARGS-} bookworm
     apart node "test/ctdb/$what.ts" "$@"
     ;;
   *)
-    echo "Unknown: $what; want test, bench or soak" >&2
+    echo "Unknown: $what; want test, bench, soak or cost" >&2
     exit 2
     ;;
 esac

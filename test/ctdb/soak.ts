@@ -1,17 +1,19 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { copyFile, mkdir } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { setTimeout as delay } from 'node:timers/promises';
+import { optionsOf } from './support/bed.ts';
 import { claimsOf, pauses } from './support/claims.ts';
 import { canMeet, EVENTS, together } from './support/events.ts';
-import { FENCED, PARTITIONS } from './support/partition.ts';
+import { burden } from './support/load.ts';
+import { FENCED, LONG_BAN } from './support/log.ts';
+import { keepaliveOf, NOTHING, PARTITIONS, RESETS } from './support/partition.ts';
 import { Scene } from './support/scene.ts';
 
 // Lets random things happen to a CTDB cluster and its etcd for as long as told, also two at once, while clients write files. Looks
-// whether there ever were two leaders, two nodes that grant one exclusive file, a record that is gone, a pause, a ban or a
-// fence that nothing explains, or a holder that grows. With `--lock fcntl --only NAME` it shows whether a fault is CTDB's own.
+// whether there ever were two leaders, two nodes that grant one exclusive file, a record that is gone, a ban of 300 s, a pause
+// or a stop that nothing explains, or a process that grows. With `--lock fcntl --only NAME` it shows whether a fault is CTDB's own.
 
 const { values } = parseArgs({
   options: {
@@ -19,25 +21,38 @@ const { values } = parseArgs({
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
     logs: { type: 'string', default: join(tmpdir(), 'ctdb-soak') },
     lock: { type: 'string', default: 'ours' },
+    profile: { type: 'string', default: 'default' },
+    load: { type: 'string', default: '0' },
+    resets: { type: 'string', default: '3' },
     only: { type: 'string' },
     help: { type: 'boolean', default: false },
   },
 });
 if (values.help) {
-  console.log(
-    'Usage: npm run soak:ctdb -- [--minutes N] [--seed N] [--logs DIR] [--lock ours|fcntl] [--only EVENT]',
-  );
+  console.log(`Usage: npm run soak:ctdb -- [OPTION]...
+  --minutes N     10 by default
+  --profile NAME  default or fast
+  --lock KIND     ours or fcntl
+  --only EVENT    no other event; "nothing" for none at all
+  --load N        runs so many busy processes beside the cluster
+  --resets N      cuts by TCP resets at the end, which are reported and not judged; 3 by default, none with --only
+  --seed N
+  --logs DIR      where CTDB's logs are kept after a fault`);
   process.exit(0);
 }
 const ALL = [...EVENTS, ...PARTITIONS].filter(({ etcd }) => !etcd || values.lock === 'ours');
-const only = ALL.find(({ name }) => name === values.only);
+const only = [...ALL, NOTHING].find(({ name }) => name === values.only);
 if (only?.name !== values.only || !['ours', 'fcntl'].includes(values.lock)) {
-  console.error(`--lock takes ours or fcntl, and --only one of: ${ALL.map(({ name }) => name).join(', ')}`);
+  console.error(
+    `--lock takes ours or fcntl, and --only one of: ${[...ALL, NOTHING].map(({ name }) => name).join(', ')}`,
+  );
   process.exit(2);
 }
-const minutes = Number(values.minutes);
-const startMs = Date.now();
-const endMs = startMs + minutes * 60_000;
+const [minutes, load, resets] = ['minutes', 'load', 'resets'].map((name) => {
+  if (/^\d+(\.\d+)?$/.test(values[name])) return Number(values[name]);
+  console.error(`--${name} is "${values[name]}", want a number`);
+  return process.exit(2);
+});
 
 // A quarter of each period spares the leader, so that one holder lives long enough for its memory to be looked at.
 const PERIOD_MS = Math.max(20, minutes / 3) * 60_000;
@@ -47,7 +62,7 @@ const isCalm = () => minutes >= 10 && (Date.now() - startMs) % PERIOD_MS < PERIO
 const LONGEST_PAUSE_MS = 60_000;
 
 // The heap grows during the first 500 renewals, and stays at 24 MB.
-const LARGEST_HOLDER_KB = 28_000;
+const LARGEST_KB = 28_000;
 
 // How long after something has happened, a pause may still begin because of it.
 const AFTERMATH_MS = 20_000;
@@ -65,11 +80,14 @@ const faults = [];
 const deeds = [];
 /** The longest pause of each client at each event. */
 const waits = [];
+/** Of each witness and its rival. */
+const outcomes = [];
+const handed = [];
 const sizes = new Map();
 
 const clock = (atMs) => `${((atMs - startMs) / 1000).toFixed(1)} s`;
 
-/** Memory that is the holder's own, and its descriptors; undefined when it has just ended. */
+/** Memory that is the process's own, and its descriptors; undefined when it has just ended. */
 function sizeOf(pid) {
   try {
     const rollup = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');
@@ -83,18 +101,24 @@ function sizeOf(pid) {
   }
 }
 
-await using scene = await Scene.make({ files: true, lock: values.lock }, random);
+await using scene = await Scene.make(
+  { ...optionsOf(values.profile), files: true, lock: values.lock },
+  random,
+);
 const { ctdb, deaths } = scene;
-console.log(`seed ${values.seed}, ${minutes} minutes`);
+const startMs = Date.now();
+const endMs = startMs + minutes * 60_000;
+const relieve = burden(load);
+console.log(`seed ${values.seed}, ${minutes} minutes, profile ${values.profile}`);
 
 const ended = new AbortController();
 const sampling = (async () => {
   while (!ended.signal.aborted) {
-    for (const node of ctdb.nodes) {
-      const pid = node.holder()?.pid;
-      const size = pid === undefined ? undefined : sizeOf(pid);
-      if (pid !== undefined && size !== undefined) sizes.set(pid, [...(sizes.get(pid) ?? []), size]);
-    }
+    for (const node of ctdb.nodes)
+      for (const [role, { pid } = {}] of Object.entries({ holder: node.holder(), fence: node.fences()[0] })) {
+        const [name, size] = [`${role} ${pid}`, sizeOf(pid)];
+        if (size !== undefined) sizes.set(name, [...(sizes.get(name) ?? []), size]);
+      }
     await delay(5_000, undefined, { signal: ended.signal }).catch(() => undefined);
   }
 })();
@@ -113,6 +137,14 @@ function nextEvent() {
   return partners.length > 0 && random(3) === 0 ? together(event, partners[random(partners.length)]) : event;
 }
 
+/** How long an event lasts: any time up to its own. */
+function drawSeconds(event) {
+  const ownS = event.secondsOf?.(ctdb) ?? event.seconds;
+  // A machine that is paused until CTDB gives it up loses writes, whatever runs on it (docs/safety.md).
+  const mostS = event.name.includes('is paused') ? Math.min(ownS, keepaliveOf(ctdb.node(0)) / 2) : ownS;
+  return random(1 + mostS * 10) / 10;
+}
+
 async function isCured() {
   // Perhaps not every node runs CTDB again.
   for (const node of ctdb.nodes) await node.ctdb('recover').catch(() => undefined);
@@ -122,12 +154,21 @@ async function isCured() {
 while (Date.now() < endMs) {
   await delay(500 + random(4_000));
   const event = only ?? nextEvent();
-  const seconds = random(1 + event.seconds);
-  const deed = { ...event, bans: [], fromMs: Date.now(), toMs: Infinity };
+  const seconds = drawSeconds(event);
+  const deed = { ...event, fromMs: Date.now(), toMs: Infinity };
   deeds.push(deed);
   console.log(`${clock(deed.fromMs)}: ${event.name}, ${seconds} s`);
   try {
-    const { seen } = await scene.play(event, seconds);
+    const { seen, result } = await scene.play(event, seconds);
+    if (event.isWatched) {
+      console.log(`  ${result.figures}`);
+      outcomes.push(...result.outcomes);
+      handed.push(...result.gaps);
+      for (const { kind, text } of result.faults) {
+        faults.push(`${event.name} at ${clock(deed.fromMs)}: ${kind}: ${text}`);
+        console.log(`  FAULT: ${kind}: ${text}`);
+      }
+    }
     waits.push(...seen.map(({ pauseS }) => ({ pauseS, name: event.name })));
   } catch (error) {
     const text = `${event.name} at ${clock(deed.fromMs)}: ${error instanceof Error ? error.message : String(error)}`;
@@ -140,15 +181,11 @@ while (Date.now() < endMs) {
       if (!(await scene.calm().catch(() => false))) break;
     }
   }
-  // Two at once can cost a leader the lock while it waits for a silent node.
-  deed.bans = event.isDouble
-    ? ctdb.nodes
-    : event.mayBan || event.name.endsWith('is cut off')
-      ? scene.hit
-      : [];
   deed.hit = scene.hit;
   deed.toMs = Date.now();
 }
+const lastLoad = loadavg()[0];
+relieve();
 await ctdb.allOk().catch(() => undefined);
 try {
   console.log(`${scene.bed.clients.compare()} acknowledged records in all are there, once and whole`);
@@ -173,59 +210,70 @@ for (const { fromMs, toMs } of gaps) {
     faults.push(`${pause} after "${cause.name}" is too long`);
   }
 }
-for (const node of ctdb.nodes) {
-  // An administrator's ban is logged by ctdbd alone; this is recoverd's own.
-  for (const { atMs, text } of node.log.grep(/^Banning node \d/)) {
-    const isCaused = deeds.some(
-      ({ bans, fromMs, toMs }) =>
-        bans.includes(node) &&
-        text.startsWith(`Banning node ${node.pnn} `) &&
-        fromMs < atMs &&
-        atMs < toMs + AFTERMATH_MS,
-    );
-    if (!isCaused) faults.push(`node ${node.pnn} at ${clock(atMs)}: ${text}`);
+for (const { pnn, log } of ctdb.nodes)
+  for (const { atMs, text } of [LONG_BAN, /\[fence-failed\]$/].flatMap((pattern) => log.grep(pattern))) {
+    const deed = deeds.findLast(({ fromMs }) => fromMs < atMs);
+    faults.push(`node ${pnn} at ${clock(atMs)}, after "${deed?.name ?? 'the start'}": ${text}`);
   }
-}
 
-/** A node may be fenced when it was out of reach itself, or when etcd was gone together with another node. */
-function explainsFence({ name, hit = [], mayFence }, node, id) {
-  if (mayFence !== undefined) return mayFence(hit.includes(node), id);
+/** A node may stop when it was out of reach itself, when etcd was gone together with another node, or when both others were. */
+function explainsStop({ name, hit = [], isWatched }, node, id) {
+  // Its trial has judged that.
+  if (isWatched) return true;
   if (hit.includes(node) && /is cut off|is paused|ctdbd frozen/.test(name)) return true;
+  if (id === 'fence-no-lock') return hit.length === 2;
   return id === 'fence-no-etcd' && hit.length > 0 && /etcd (dies|is silent)/.test(name);
 }
-const fences = ctdb.nodes.flatMap((node) => node.log.grep(FENCED).map((line) => ({ node, ...line })));
-for (const { node, atMs, text } of fences) {
+const stops = ctdb.nodes.flatMap((node) => node.log.grep(FENCED).map((line) => ({ node, ...line })));
+for (const { node, atMs, text } of stops) {
   const deed = deeds.find(({ fromMs, toMs }) => fromMs < atMs && atMs < toMs);
-  if (deed === undefined || !explainsFence(deed, node, `fence-${FENCED.exec(text)[1]}`))
-    faults.push(`needless fence of node ${node.pnn} at ${clock(atMs)}: ${text}`);
+  if (deed === undefined || !explainsStop(deed, node, FENCED.exec(text)[1]))
+    faults.push(
+      `needless stop of node ${node.pnn} at ${clock(atMs)}, in "${deed?.name ?? 'no event'}": ${text}`,
+    );
 }
 let growth = '';
-for (const [pid, all] of sizes) {
+for (const [name, all] of sizes) {
   // The first minute is start-up: first calls, first collections.
   const settled = all.filter(({ atMs }) => atMs > (all[0]?.atMs ?? 0) + 60_000);
   const [first, last] = [settled[0], settled.at(-1)];
   if (first === undefined || last === undefined || last.atMs - first.atMs < 120_000) continue;
   const lived = ((last.atMs - first.atMs) / 60_000).toFixed(1);
-  growth += `  holder ${pid}: ${first.dirtyKb} kB and ${first.files} files, ${lived} minutes later ${last.dirtyKb} kB and ${last.files} files\n`;
-  if (last.dirtyKb > LARGEST_HOLDER_KB) faults.push(`holder ${pid} has ${last.dirtyKb} kB`);
+  growth += `  ${name}: ${first.dirtyKb} kB and ${first.files} files, ${lived} minutes later ${last.dirtyKb} kB and ${last.files} files\n`;
+  if (last.dirtyKb > LARGEST_KB) faults.push(`${name} has ${last.dirtyKb} kB`);
   // One connection to a member may just be made or closed.
-  if (last.files - first.files > 3) faults.push(`holder ${pid} had ${first.files} files, then ${last.files}`);
+  if (last.files - first.files > 3) faults.push(`${name} had ${first.files} files, then ${last.files}`);
 }
 const lengths = gaps.map(({ fromMs, toMs }) => (toMs - fromMs) / 1000).sort((a, b) => a - b);
 const [median = 0, longest = 0] = [lengths[lengths.length >> 1], lengths.at(-1)];
 const elections = ctdb.nodes.flatMap(({ log }) => log.grep(/^Start election/)).length;
 console.log(
-  `${deeds.length} actions, ${elections} elections, ${claims.length} claims, ${gaps.length} pauses, ${fences.length} fences`,
+  `${deeds.length} actions, ${elections} elections, ${claims.length} claims, ${gaps.length} pauses, ${stops.length} stops, a load of ${lastLoad.toFixed(1)} at the end`,
+);
+const sum = (list, name) => list.reduce((total, one) => total + one[name], 0);
+const closest =
+  handed.length === 0 ? '' : `, at least ${(Math.min(...handed) / 1000).toFixed(1)} s after the last write`;
+console.log(
+  `witnesses and rivals: ${sum(outcomes, 'lost')} of ${sum(outcomes, 'acknowledged')} records lost; ${handed.length} files went to a rival${closest}`,
 );
 console.log(`pauses without a leader: median ${median.toFixed(2)} s, longest ${longest.toFixed(2)} s`);
 console.log('longest pauses of clients:');
 for (const { pauseS, name } of waits.sort((a, b) => b.pauseS - a.pauseS).slice(0, 10))
   console.log(`  ${pauseS.toFixed(1)} s, ${name}`);
-console.log(`holders that lived for three minutes and more:\n${growth === '' ? '  none\n' : growth}`);
+console.log(`processes that lived for three minutes and more:\n${growth === '' ? '  none\n' : growth}`);
 console.log(faults.length === 0 ? 'no faults' : `FAULTS:\n${faults.join('\n')}`);
 if (faults.length > 0) {
-  await mkdir(values.logs, { recursive: true });
-  for (const { pnn, log } of ctdb.nodes) await copyFile(log.file, join(values.logs, `node${pnn}.log`));
-  console.log(`start was ${new Date(startMs).toISOString()}; CTDB's logs are in ${values.logs}`);
+  const kept = await ctdb.keepLogs(values.logs);
+  console.log(`start was ${new Date(startMs).toISOString()}; CTDB's logs are ${kept}`);
 }
 process.exitCode = faults.length === 0 ? 0 : 1;
+
+// They come last, because the other clients can lose records too.
+for (let round = 0; round < (only === undefined ? resets : 0); round += 1) {
+  await scene.calm();
+  const { outcomes: ofResets } = await RESETS.run(scene, Infinity);
+  const windowMs = Math.max(0, ...ofResets.map(({ gapMs = 0 }) => -gapMs));
+  console.log(
+    `a cut by TCP resets: a file was granted twice for ${(windowMs / 1000).toFixed(1)} s, ${sum(ofResets, 'lost')} records lost`,
+  );
+}

@@ -1,3 +1,4 @@
+import { PROFILES } from '../../../src/ctdb/profiles.ts';
 import { EtcdCluster } from '../../support/etcd-cluster.ts';
 import { DEFAULT_RELEASE, releaseThatTakes } from '../../support/etcd-programs.ts';
 import { Clients } from './clients.ts';
@@ -6,6 +7,14 @@ import { ETCD_ADDRESSES, makeHub } from './hub.ts';
 
 /** `npm run test:ctdb -- --short`: the same tests with fewer repetitions, for every change. */
 export const SHORT = process.env['CTDB_TESTS'] === 'short';
+
+/** The options of a cluster with that timing profile. */
+export function optionsOf(profile) {
+  if (!Object.hasOwn(PROFILES, profile))
+    throw new Error(`No profile is called ${profile}: ${Object.keys(PROFILES).join(', ')}`);
+  const { config: settings, tunables, leaderTimeoutS } = structuredClone(PROFILES[profile]);
+  return { settings, tunables, leaderTimeoutS };
+}
 
 /** Three members of etcd on the hub, which every node reaches; `DEFAULT_RELEASE` unless said otherwise. */
 export async function startEtcd(args = [], release = DEFAULT_RELEASE) {
@@ -35,14 +44,14 @@ export class Bed {
     this.clients = clients;
   }
 
-  /** Resolves when all nodes are OK, and all clients write. */
+  /** Resolves when all nodes are OK, and all clients write. `clients: false` leaves smbd without them. */
   static async make(options = {}) {
     const starts = { python: startEtcdWithV2, fcntl: () => undefined };
     const etcd = await (starts[options.lock] ?? (() => startEtcd([], options.etcdRelease)))();
     let ctdb;
     try {
       ctdb = await CtdbCluster.start({ ...options, etcd });
-      return new Bed(etcd, ctdb, options.files ? await Clients.start(ctdb) : undefined);
+      return new Bed(etcd, ctdb, (options.clients ?? options.files) ? await Clients.start(ctdb) : undefined);
     } catch (error) {
       await ctdb?.stop();
       await etcd?.stop();

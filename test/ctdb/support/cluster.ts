@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { removeTemporaryDirectory, temporaryDirectory } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
 import { nextSubnet } from './hub.ts';
+import { BANNED, LONG_BAN } from './log.ts';
 import { CtdbNode, OUR_BINARY } from './node.ts';
 
 /** Where every node has the helper. */
@@ -20,9 +21,10 @@ export class CtdbCluster {
   etcd;
   /** The directory that all nodes see as /shared. */
   shared;
-  /** Only with `files`: the addresses that CTDB moves, and a machine that is none of its nodes. */
+  /** Only with `files`: the addresses that CTDB moves, and two machines that are none of its nodes. */
   publicAddresses;
   clientMachine;
+  witnessMachine;
   #directory;
 
   constructor(nodes, etcd, directory, files = {}) {
@@ -31,6 +33,7 @@ export class CtdbCluster {
     this.shared = join(directory, 'shared');
     this.publicAddresses = files.publicAddresses;
     this.clientMachine = files.clientMachine;
+    this.witnessMachine = files.witnessMachine;
     this.#directory = directory;
   }
 
@@ -44,10 +47,15 @@ export class CtdbCluster {
     const addresses = Array.from({ length: options.nodes ?? 3 }, (_, pnn) => `${subnet}.${pnn + 1}`);
     const publicAddresses = options.files ? addresses.map((_, pnn) => `${subnet}.${pnn + 101}`) : undefined;
     const clientAddress = `${subnet}.100`;
-    const binary = join(directory, 'helper');
-    // A copy, so that a build in the meantime does not change what runs here.
     const lockOf = options.lockOf ?? (() => lock);
-    if (addresses.some((_, pnn) => lockOf(pnn) === 'ours')) await copyFile(OUR_BINARY, binary);
+    const binaryOf = (pnn) => options.binaryOf?.(pnn) ?? OUR_BINARY;
+    // Copies, so that a build in the meantime does not change what runs here.
+    const copies = new Map();
+    for (const pnn of addresses.keys()) {
+      if (lockOf(pnn) !== 'ours' || copies.has(binaryOf(pnn))) continue;
+      copies.set(binaryOf(pnn), join(directory, `helper${pnn}`));
+      await copyFile(binaryOf(pnn), copies.get(binaryOf(pnn)));
+    }
     const config = (pnn) => (etcd === undefined ? undefined : configFor(lockOf(pnn), etcd, settings));
     if (options.configFile !== undefined) await writeFile(join(shared, options.configFile), config(0) ?? '');
     const etcdLock = ['!' + HELPER, options.lockArguments ?? ''].join(' ').trim();
@@ -67,16 +75,15 @@ export class CtdbCluster {
           leaderTimeoutS: options.leaderTimeoutS,
           clusterLock: options.lockStringOf?.(pnn) ?? (lock === 'fcntl' ? '/shared/lock' : etcdLock),
           etcdConfig: options.configFile === undefined ? config(pnn) : undefined,
-          binary: lockOf(pnn) === 'ours' ? binary : undefined,
+          binary: lockOf(pnn) === 'ours' ? copies.get(binaryOf(pnn)) : undefined,
         }),
       ),
     );
     if (!options.files) return new CtdbCluster(nodes, etcd, directory);
-    const clientMachine = await boot(nodes.length, {
-      release: 'bookworm',
-      addresses: [...addresses, clientAddress],
-    });
-    return new CtdbCluster(nodes, etcd, directory, { publicAddresses, clientMachine });
+    const machines = { release: 'bookworm', addresses: [...addresses, clientAddress, `${subnet}.99`] };
+    const clientMachine = await boot(nodes.length, machines);
+    const witnessMachine = await boot(nodes.length + 1, machines);
+    return new CtdbCluster(nodes, etcd, directory, { publicAddresses, clientMachine, witnessMachine });
   }
 
   /** Boots the nodes, starts CTDB on all of them, and resolves when all are OK. */
@@ -127,14 +134,17 @@ export class CtdbCluster {
 
   /**
    * Resolves to the leader once `nodes` agree on one, are out of recovery and find each other OK; all unless said
-   * otherwise. With `unban`, it lifts bans as an administrator would: a leader that loses the lock while it waits for the answer of a
+   * otherwise. With `unban`, it lifts CTDB's bans of 300 s as an administrator would: a leader that loses the lock while it waits for the answer of a
    * node that is cut off, bans itself for 300 s ("Cluster lock not held - abort recovery, ban node").
    */
   async allOk(nodes = this.nodes, { unban = false, ...options } = {}) {
     let said = [];
     const agree = async () => {
       said = await Promise.all(nodes.map((node) => this.status(node)));
-      const banned = nodes.filter(({ pnn }, index) => said[index]?.flags[pnn]?.includes('BANNED'));
+      const banned = nodes.filter(
+        ({ pnn, log }, index) =>
+          said[index]?.flags[pnn]?.includes('BANNED') && LONG_BAN.test(log.grep(BANNED).at(-1)?.text),
+      );
       if (unban) await Promise.all(banned.map((node) => node.run('/usr/bin/ctdb', ['unban'])));
       const leader = said[0]?.leader;
       const isOk = said.every(
@@ -158,11 +168,17 @@ export class CtdbCluster {
 
   /** Pulls the plug on all nodes and removes their files. CTDB_LOGS names a directory in which their logs are kept. */
   async stop() {
-    await Promise.all([...this.nodes, this.clientMachine].map((machine) => machine?.powerOff()));
-    const kept = process.env['CTDB_LOGS'];
-    for (const { pnn, log } of kept ? this.nodes : [])
-      if (existsSync(log.file)) await cp(log.file, join(kept, `${basename(this.#directory)}-node${pnn}.log`));
+    const machines = [...this.nodes, this.clientMachine, this.witnessMachine];
+    await Promise.all(machines.map((machine) => machine?.powerOff()));
+    if (process.env['CTDB_LOGS']) await this.keepLogs(process.env['CTDB_LOGS']);
     removeTemporaryDirectory(this.#directory);
+  }
+
+  /** Copies CTDB's logs into a directory, and resolves to a pattern of their names. */
+  async keepLogs(directory) {
+    const nameOf = (pnn) => join(directory, `${basename(this.#directory)}-node${pnn}.log`);
+    for (const { pnn, log } of this.nodes) if (existsSync(log.file)) await cp(log.file, nameOf(pnn));
+    return nameOf('*');
   }
 
   async [Symbol.asyncDispose]() {

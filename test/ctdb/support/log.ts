@@ -1,6 +1,17 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs';
 import { waitFor } from '../../support/wait.ts';
 
+/** The fence's line when it stops a node. */
+export const FENCED = /^Fencing this node.*\[(fence-[a-z-]+)\]$/;
+/** ctdbd has acted on a ban. */
+export const BANNED = /^Banning this node/;
+/** CTDB's own ban, of RecoveryBanPeriod. */
+export const LONG_BAN = /^Banning this node for 300 seconds/;
+/** From here on, smbd takes the other node's opens for stale. */
+export const GIVEN_UP = /^dead count reached|: node \S+ is dead/;
+/** The end of a recovery, on each node that took part. */
+export const RECOVERED = /^Recovery has finished/;
+
 // Milliseconds are all that Date knows of a fraction, so that is taken apart.
 const LINE = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(\.\d+)(\S+) \S+ ([^[ ]+)\[\d+\]: ?(.*)$/;
 

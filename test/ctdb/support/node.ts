@@ -16,6 +16,9 @@ const INIT = fileURLToPath(new URL('./node-init.sh', import.meta.url));
 /** The binary under test. CTDB_HELPER names another one, such as an earlier release. */
 export const OUR_BINARY = process.env['CTDB_HELPER'] ?? join(CHECKOUT, 'dist/ctdb_etcd_lock');
 
+/** smbd listens here too. */
+export const SECOND_PORT = 4455;
+
 // A node that comes back to the network has connections whose clients went elsewhere meanwhile, and keeps their files locked until TCP
 // asks them; that is after two hours unless said otherwise.
 const SMB_CONF = `[global]
@@ -24,6 +27,7 @@ const SMB_CONF = `[global]
   map to guest = bad user
   guest account = root
   load printers = no
+  smb ports = 445 ${SECOND_PORT}
   socket options = TCP_NODELAY TCP_KEEPIDLE=10 TCP_KEEPINTVL=5 TCP_KEEPCNT=3
   log file = /var/log/ctdb/log.smbd
 [data]
@@ -66,14 +70,15 @@ export class CtdbNode {
       verbatimSymlinks: true,
     });
     await writeFile(join(plan.directory, 'etc/nodes'), plan.addresses.map((line) => `${line}\n`).join(''));
+    const isOld = plan.release === 'bullseye';
     await writeFile(
       join(plan.directory, 'etc/ctdb.conf'),
       `[logging]
   location = file:/var/log/ctdb/log.ctdb
   log level = NOTICE
 [cluster]
-  ${plan.release === 'bullseye' ? 'recovery' : 'cluster'} lock = ${plan.clusterLock}
-${plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTimeoutS}\n`}`,
+  ${isOld ? 'recovery' : 'cluster'} lock = ${plan.clusterLock}
+${isOld || plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTimeoutS}\n`}`,
     );
     const tunables = Object.entries(plan.tunables ?? {}).map(([name, value]) => `${name}=${value}\n`);
     await writeFile(join(plan.directory, 'etc/ctdb.tunables'), tunables.join(''));
@@ -123,7 +128,7 @@ ${plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTime
     return this.plan.addresses[this.pnn];
   }
 
-  /** Drops all packets between this node and some of the networks `nodes`, `etcd` and `clients`. */
+  /** The node's own firewall drops all packets between it and some of the networks `nodes`, `etcd` and `clients`. */
   async cut(...networks) {
     await this.#filter('--append', networks);
   }
@@ -140,9 +145,28 @@ ${plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTime
       clients: this.plan.clientAddress,
     };
     const addresses = networks.flatMap((network) => peers[network]).join();
-    const iptables = ['--target', String(this.#initPid), '--net', 'iptables', '--wait', action];
-    await runChecked('nsenter', [...iptables, 'INPUT', '--source', addresses, '--jump', 'DROP']);
-    await runChecked('nsenter', [...iptables, 'OUTPUT', '--destination', addresses, '--jump', 'DROP']);
+    await this.iptables(action, 'INPUT', '--source', addresses, '--jump', 'DROP');
+    await this.iptables(action, 'OUTPUT', '--destination', addresses, '--jump', 'DROP');
+  }
+
+  iptables(...args) {
+    return this.#inNetwork('iptables', '--wait', ...args);
+  }
+
+  /** Sends what is meant for `address` to `node` from now on, whatever ARP says. */
+  async pinNeighbor(address, node) {
+    const [{ address: mac }] = JSON.parse(await node.#inNetwork('ip', '-json', 'link', 'show', 'eth0'));
+    await this.#inNetwork('ip', 'neighbor', 'replace', address, 'lladdr', mac, 'dev', 'eth0');
+  }
+
+  /** The public addresses that the node's kernel has. */
+  async publicAddresses() {
+    const listed = await this.#inNetwork('ip', '-oneline', 'address');
+    return this.plan.publicAddresses.filter((address) => listed.includes(` ${address}/`));
+  }
+
+  #inNetwork(...command) {
+    return runChecked('nsenter', ['--target', String(this.#initPid), '--net', ...command]);
   }
 
   /** Pulls the plug: everything on the node is gone at once. */
@@ -175,6 +199,14 @@ ${plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTime
   async startCtdb() {
     const { status, stderr } = await this.run('/usr/sbin/ctdbd', []);
     if (status !== 0) throw new Error(`ctdbd on node ${this.pnn} ended with ${String(status)}: ${stderr}`);
+    // CTDB 4.13 does not read ctdb.tunables.
+    for (const [name, value] of this.plan.release === 'bullseye'
+      ? Object.entries(this.plan.tunables ?? {})
+      : [])
+      await waitFor(
+        'ctdbd answers',
+        async () => (await this.run('ctdb', ['setvar', name, `${value}`])).status === 0,
+      );
   }
 
   /** Every process on the node but its init; zombies only when asked for. */
@@ -218,6 +250,11 @@ ${plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.leaderTime
         !title.startsWith('ctdbd') &&
         title !== 'bash',
     );
+  }
+
+  /** The running fences, without the shell that restarts one. */
+  fences() {
+    return this.processes().filter(({ command }) => /^\S*ctdb_etcd_lock --fence/.test(command));
   }
 
   /** The helper that holds the lock for recoverd; only while no recovery is under way for certain. */

@@ -23,6 +23,8 @@ export class Scene {
   gone = new Set();
   /** The nodes that the last event hit. */
   hit = [];
+  /** Heads what `play` prints, where several scenes print side by side. */
+  title;
 
   constructor(bed, random) {
     this.bed = bed;
@@ -58,8 +60,8 @@ export class Scene {
   }
 
   /**
-   * Lets an event happen, waits until all is as before, and compares what the clients wrote. Resolves to what they saw, and to the
-   * seconds from the event to the first "Took cluster lock".
+   * Lets an event happen, waits until all is as before, and compares what the clients wrote. Resolves to what they saw, to the
+   * seconds from the event to the first "Took cluster lock", and to the event's own result.
    */
   async play(event, seconds = event.seconds) {
     const homes = await this.calm();
@@ -67,7 +69,7 @@ export class Scene {
     this.hit = (event.hits ?? []).map((role) => this[role]);
     const marks = ctdb.nodes.map(({ log }) => log.end);
     const fromMs = Date.now();
-    await event.run(this, seconds);
+    const result = await event.run(this, seconds);
     await this.calm();
     const toMs = Date.now();
     const lines = ctdb.nodes
@@ -81,6 +83,7 @@ export class Scene {
       const pnn = [...homes].find(([, address]) => address === one.address)[0];
       return { ...one, pnn, isHit: this.hit.some((node) => node.pnn === pnn) };
     });
+    if (this.title !== undefined) console.log(this.title);
     for (const { pnn, isHit, habit, kind, startMs, endMs, errors } of seen) {
       const when = `${after(startMs)} to ${after(endMs)} s`;
       console.log(`  node ${pnn}${isHit ? ' (hit)' : ''}, ${habit}: ${kind}, ${when} ${errors.join()}`);
@@ -92,7 +95,7 @@ export class Scene {
     }
     for (const claims of this.doubleClaims()) console.log(`  TWO LEADERS: ${claims}`);
     console.log(`  ${this.bed.clients.compare()} acknowledged records are there, once and whole`);
-    return { event: event.name, leaderS, seen };
+    return { event: event.name, leaderS, seen, result };
   }
 
   /** Two nodes that had the lock at a time, in words. */

@@ -1,0 +1,198 @@
+// The fence beside what an administrator does: settings, bans, other servers on the node, and `handover`.
+import assert from 'node:assert/strict';
+import { appendFile, mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { waitFor } from '../support/wait.ts';
+import { HELPER } from './support/cluster.ts';
+import { SECOND_PORT } from './support/node.ts';
+import { followerIsCutOff, leaderIsCutOff, stopsOf } from './support/scripts.ts';
+import { stage } from './support/stage.ts';
+import { BANNED, GIVEN_UP } from './support/log.ts';
+import { seconds } from './support/trial.ts';
+
+// Longer than a ban of the fence.
+const OUTLASTING_MS = 8_000;
+
+/** Changes a file of a node's /etc/ctdb until the fault ends. */
+async function changeFile(trial, node, name, change) {
+  const file = join(node.plan.directory, 'etc', name);
+  const text = await readFile(file);
+  trial.defer(async () => {
+    await rm(file);
+    await writeFile(file, text, { mode: 0o600 });
+  });
+  await change(file);
+}
+
+/** Sets `fence = no` on all running nodes. */
+async function turnFenceOff(trial) {
+  for (const node of trial.ctdb.nodes)
+    await changeFile(trial, node, 'etcd', (file) => appendFile(file, 'fence = no\n'));
+}
+
+const WITHOUT_FENCE = ['granted twice', 'records lost', 'ban of 300 s'];
+
+/** Starts an smbd that is no client of ctdbd, on a port that Samba uses by default. Returns that port. */
+async function startForeignSmbd(trial, node) {
+  const port = 139;
+  const places = [
+    'private dir',
+    'lock directory',
+    'state directory',
+    'cache directory',
+    'pid directory',
+    'ncalrpc dir',
+  ];
+  await mkdir(join(trial.ctdb.shared, 'foreign'), { recursive: true });
+  await writeFile(
+    join(trial.ctdb.shared, 'foreign/smb.conf'),
+    `[global]
+smb ports = ${port}
+map to guest = bad user
+guest account = root
+load printers = no
+log file = /shared/foreign/log
+${places.map((place) => `${place} = /shared/foreign\n`).join('')}[data]
+path = /shared/data
+guest ok = yes
+read only = no
+`,
+  );
+  const { status, stderr } = await node.run('smbd', ['--daemon', '--configfile=/shared/foreign/smb.conf']);
+  assert.equal(status, 0, stderr);
+  return port;
+}
+
+/** An address at which witnesses reach another port of the node, since Samba's library for Python takes none. */
+async function addressOfPort({ ctdb }, node, port) {
+  const address = node.address.replace(/\d+$/, String(200 + (port % 50)));
+  const target = ['--jump', 'DNAT', '--to-destination', `${node.address}:${port}`];
+  await ctdb.witnessMachine.iptables(
+    '--table',
+    'nat',
+    '--insert',
+    'OUTPUT',
+    '--destination',
+    address,
+    '--protocol',
+    'tcp',
+    ...target,
+  );
+  return address;
+}
+
+stage('the fence and the administrator', {}, (scene) => {
+  scene.long(
+    'fence = no holds for a leader that runs already, and both sides grant one file',
+    async (trial, play) => {
+      await turnFenceOff(trial);
+      const { faults } = await play({ ...leaderIsCutOff(trial), tolerated: WITHOUT_FENCE });
+      assert.deepEqual(stopsOf(trial), []);
+      // This also shows that the witnesses see a loss.
+      for (const kind of ['granted twice', 'records lost'])
+        assert.ok(
+          faults.some((fault) => fault.kind === kind),
+          kind,
+        );
+    },
+  );
+
+  scene.long('with fence = no, the holder of a hung ctdbd is still ended', async (trial, play) => {
+    const { leader } = trial;
+    await turnFenceOff(trial);
+    await play({ lost: [leader], fault: () => trial.hang(leader.ctdbd()), tolerated: WITHOUT_FENCE });
+    assert.equal(trial.judge.lines(/\[lost-ctdbd\]$/).length, 1);
+    assert.deepEqual(stopsOf(trial), []);
+  });
+
+  scene.long("an administrator's ban is not shortened", async (trial, play) => {
+    const { other, network } = trial;
+    const fault = async () => {
+      await network.cut(other, 'nodes');
+      trial.defer(() => other.run('ctdb', ['unban']));
+      // The ban takes effect at once. The tool then waits for a leader.
+      await other.run('ctdb', ['-T', '1', 'ban', '600']);
+    };
+    const lasts = async () => {
+      await trial.untilTakenOver([other]);
+      await trial.awaitLine(GIVEN_UP, [other]);
+      await delay(OUTLASTING_MS);
+      assert.deepEqual(trial.judge.lines(new RegExp(`${BANNED.source}|^Banning timed out`)), [
+        `node ${other.pnn}: Banning this node for 600 seconds`,
+      ]);
+    };
+    await play({ lost: [other], fault, lasts });
+  });
+
+  scene.long(
+    'sessions on another port are ended, the listener and a foreign smbd are not',
+    async (trial, play) => {
+      const { leader, other } = trial;
+      const listeners = async () =>
+        (await other.run('ss', ['-Hltnp', 'sport = :445'])).stdout.match(/pid=\d+/g);
+      const before = await listeners();
+      const [second, foreign] = [SECOND_PORT, await startForeignSmbd(trial, other)];
+      const plans = [
+        { node: other, address: await addressOfPort(trial, other, second), rivalOn: leader },
+        { node: other, address: await addressOfPort(trial, other, foreign) },
+      ];
+      const { outcomes } = await play({ ...followerIsCutOff(trial, 'nodes'), plans });
+      assert.deepEqual(
+        outcomes.map(({ witness }) => witness.endedMs !== undefined),
+        [true, false],
+      );
+      assert.ok(outcomes[1].witness.records.at(-1).sentMs > outcomes[0].rival.grantedMs);
+      assert.notEqual(before, null);
+      assert.deepEqual(await listeners(), before);
+      await other.run('sh', ['-c', 'kill "$(cat /shared/foreign/smbd*.pid)"']);
+    },
+  );
+
+  scene.long(
+    'the cluster gets a leader when the target of a handover crashes in the election',
+    async (trial, play, test) => {
+      const { leader, other: target, third } = trial;
+      const fault = async () => {
+        const handover = target.run(HELPER, ['handover', '--to', String(target.pnn)], 60_000);
+        await trial.awaitLine(/^Releasing cluster lock/, [leader]);
+        await trial.powerOff(target);
+        await handover;
+      };
+      const lasts = async () => {
+        const fromMs = Date.now();
+        const { atMs } = await trial.awaitLine(/^Took cluster lock/, [leader, third]);
+        test.diagnostic(`a leader after ${seconds(atMs - fromMs)}`);
+        await trial.untilTakenOver([target]);
+      };
+      await play({ lost: [target], fault, lasts });
+      for (const node of [leader, third])
+        await waitFor(
+          'the node may lead',
+          async () => (await node.ctdb('getcapabilities')).includes('LEADER: YES'),
+          { withinMs: 30_000, everyMs: 500 },
+        );
+    },
+  );
+});
+
+// From 4.22 on, each call of `ctdb` fails without a ctdb.conf that it can load.
+stage('on CTDB 4.22, a follower is cut off', { release: 'trixie' }, (scene) => {
+  for (const [name, change] of [
+    ['has a typo', (file) => appendFile(file, '  leader timout = 8\n')],
+    [
+      'is a link into the lost storage',
+      (file) => rm(file).then(() => symlink('/shared/lost/ctdb.conf', file)),
+    ],
+  ])
+    scene.long(`and its ctdb.conf ${name}`, async (trial, play) => {
+      const { other, network } = trial;
+      const fault = async () => {
+        await changeFile(trial, other, 'ctdb.conf', change);
+        assert.equal((await other.run('ctdb', ['pnn'])).status, 1);
+        await network.cut(other, 'nodes');
+      };
+      await play({ lost: [other], fault });
+      assert.deepEqual(stopsOf(trial), [[other.pnn, 'fence-other-side']]);
+    });
+});

@@ -1,0 +1,150 @@
+/**
+ * Makes a split brain visible. A witness has a file open exclusively on one node and appends records. A rival asks another node for
+ * the same file, and appends too once it gets it. The rival may get it only after the witness's last write.
+ */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { copyFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { spawnTied } from '../../support/processes.ts';
+import { waitFor } from '../../support/wait.ts';
+import { sendSignal } from './node.ts';
+
+// smbd notes the time of a file's first write in CTDB 2 s later. A witness that is cut off before that would wait there.
+const RECORDS_AHEAD = 25;
+
+let files = 0;
+
+const clientOf = (name, node, address, file) => ({ name, node, address, file, records: [] });
+
+/** The pairs of witness and rival of one fault. */
+export class Witnesses {
+  /** `{ witness, rival }`; each is `{ node, address, records, grantedMs, endedMs }`. A witness need not have a rival. */
+  pairs;
+  #ctdb;
+  #programs = [];
+  #gates = { rivals: [], resting: [] };
+  #complaint = '';
+
+  constructor(ctdb, plans) {
+    this.#ctdb = ctdb;
+    this.pairs = plans.map(({ node, address, rivalOn, rests = false }) => {
+      const file = `exclusive${(files += 1)}`;
+      return {
+        rests,
+        witness: clientOf(`witness${files}`, node, address, file),
+        rival: rivalOn && clientOf(`rival${files}`, rivalOn, rivalOn.address, file),
+      };
+    });
+  }
+
+  /**
+   * Resolves when the witnesses write and the rivals are connected.
+   * @param plans `{ node, address, rivalOn, rests }`. A rival that asks early pulls the file's record in CTDB to its node, which
+   *   stalls a witness that writes. So either the rival waits for `startRivals`, or the witness `rests` until `wakeWitnesses`.
+   */
+  static async start(ctdb, plans) {
+    const made = new Witnesses(ctdb, plans);
+    try {
+      await made.#begin();
+    } catch (error) {
+      await made.stop();
+      throw error;
+    }
+    return made;
+  }
+
+  async #begin() {
+    const { shared, witnessMachine } = this.#ctdb;
+    await copyFile(new URL('./smb-exclusive.py', import.meta.url), join(shared, 'smb-exclusive.py'));
+    for (const { witness } of this.pairs) {
+      await writeFile(join(shared, 'data', witness.file), `${'64'.padEnd(63)}\n`);
+      // The witness is behind its node's switch: the gratuitous ARP of the node that takes the address over does not reach it.
+      if (this.#ctdb.publicAddresses.includes(witness.address))
+        await witnessMachine.pinNeighbor(witness.address, witness.node);
+    }
+    const { true: resting = [], false: writing = [] } = Object.groupBy(this.pairs, ({ rests }) => rests);
+    const [witnessesOf, rivalsOf] = ['witness', 'rival'].map(
+      (role) => (pairs) => pairs.flatMap((pair) => pair[role] ?? []),
+    );
+    this.#launch(witnessesOf(writing), 'write')?.end();
+    this.#gates.resting = this.#launch(witnessesOf(resting), 'write');
+    await this.until('the witnesses have their files', ({ witness }) => witness.grantedMs !== undefined);
+    this.#gates.rivals = this.#launch(rivalsOf(writing), 'ask');
+    this.#launch(rivalsOf(resting), 'ask')?.end();
+    await this.until(
+      'the witnesses write, and the rivals are connected',
+      ({ witness, rival, rests }) =>
+        (rests || witness.records.length >= RECORDS_AHEAD) && (rival === undefined || rival.isConnected),
+    );
+  }
+
+  /** Starts the clients, and returns the stream at whose end they go on with `step`. */
+  #launch(clients, step) {
+    if (clients.length === 0) return undefined;
+    const specs = clients.map(({ name, address, file }) => [name, address, file].join());
+    const args = ['/shared/smb-exclusive.py', 'data', step, ...specs];
+    const child = spawnTied('nsenter', this.#ctdb.witnessMachine.entry('/usr/bin/python3', args));
+    this.#programs.push(once(child, 'close'));
+    child.stderr.setEncoding('utf8').on('data', (text) => (this.#complaint += text));
+    createInterface(child.stdout).on('line', (line) => {
+      const { name, event, ...said } = JSON.parse(line);
+      const client = clients.find((one) => one.name === name);
+      if (event === 'connected') client.isConnected = true;
+      if (event === 'granted') client.grantedMs = said.atMs;
+      if (event === 'record') client.records.push(said);
+      if (event === 'ended') Object.assign(client, { endedMs: said.atMs, error: said.error });
+    });
+    return child.stdin;
+  }
+
+  startRivals() {
+    this.#gates.rivals?.end();
+  }
+
+  wakeWitnesses() {
+    this.#gates.resting?.end();
+  }
+
+  /** Resolves when `isTrue` holds for each pair. */
+  until(what, isTrue, withinMs = 60_000) {
+    const look = () => {
+      assert.doesNotMatch(this.#complaint, /Traceback/);
+      return this.pairs.every(isTrue);
+    };
+    return waitFor(what, look, { withinMs, everyMs: 100 });
+  }
+
+  async stop() {
+    const { witnessMachine } = this.#ctdb;
+    // The rivals first: one that outlives its witness would be granted the file.
+    const isRival = ({ command }) => command.includes(' rival');
+    const all = witnessMachine.processes().sort((a, b) => isRival(b) - isRival(a));
+    for (const { pid } of all) sendSignal(pid, 'SIGKILL');
+    await Promise.all(this.#programs);
+  }
+
+  /**
+   * After `stop`, for each pair: how many acknowledged records are `lost`, and `gapMs` from the witness's last write to the
+   * rival's grant. It is negative if the file was granted twice, and undefined if the rival never got it.
+   */
+  outcomes() {
+    return this.pairs.map(({ witness, rival }) => {
+      const lines = new Set(
+        readFileSync(join(this.#ctdb.shared, 'data', witness.file), 'latin1').split('\n'),
+      );
+      const acknowledged = [...witness.records, ...(rival?.records ?? [])];
+      // A write that was sent before the grant and acknowledged after it proves nothing.
+      const lastMs = witness.records.at(-1)?.sentMs ?? witness.grantedMs;
+      return {
+        witness,
+        rival,
+        acknowledged: acknowledged.length,
+        lost: acknowledged.filter(({ text }) => !lines.has(text)).length,
+        gapMs: rival?.grantedMs === undefined ? undefined : rival.grantedMs - lastMs,
+      };
+    });
+  }
+}
