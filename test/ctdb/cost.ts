@@ -1,0 +1,66 @@
+import { loadavg } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { PREVIOUS } from '../support/previous-release.ts';
+import { Bed, optionsOf } from './support/bed.ts';
+import { costAtRest } from './support/cost.ts';
+import { OUR_BINARY } from './support/node.ts';
+
+// What the lock costs at rest under real CTDB, with all its processes, beside the previous release in the same run.
+
+const { values } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '5' },
+    profile: { type: 'string', default: 'default' },
+    help: { type: 'boolean', default: false },
+  },
+});
+if (values.help || !(Number(values.minutes) > 0)) {
+  console.log('Usage: test/ctdb/run.sh cost [--minutes N] [--profile default|fast]');
+  process.exit(values.help ? 0 : 2);
+}
+
+// The last recovery's helpers have ended by then, and the others have made their first calls.
+const SETTLING_MS = 10_000;
+
+const bedOf = (binary) => Bed.make({ ...optionsOf(values.profile), binaryOf: () => binary });
+await using ours = await bedOf(OUR_BINARY);
+await using previous = await bedOf(await PREVIOUS.build());
+
+const rows = [];
+for (const [release, { ctdb }] of [
+  ['this', ours],
+  [PREVIOUS.version, previous],
+]) {
+  const leader = await ctdb.allOk();
+  rows.push(
+    { release, role: 'leader', node: leader },
+    { release, role: 'follower', node: ctdb.others(leader)[0] },
+  );
+}
+await delay(SETTLING_MS);
+const costs = await costAtRest(
+  rows.map(({ node }) => node),
+  Number(values.minutes) * 60,
+);
+
+const round = (number) => Number(number.toFixed(1));
+console.table(
+  rows.map(({ release, role, node }, index) => {
+    const { processorMsPerMinute, privateMb, started, processes } = costs[index];
+    const fence = processes.find(({ pid }) => pid === node.fences()[0]?.pid);
+    return {
+      release,
+      role,
+      'processor, ms a minute': round(processorMsPerMinute),
+      'private MB': round(privateMb),
+      'of these, the fence': round(fence?.privateMb ?? 0),
+      processes: processes.length,
+      'new, or ran a child': started,
+    };
+  }),
+);
+const share = costs[0].processorMsPerMinute / costs[2].processorMsPerMinute;
+console.log(
+  `The leader takes ${share.toFixed(2)} of the processor time of ${PREVIOUS.version}; ${values.minutes} minutes, profile ${values.profile}, load ${loadavg()[1].toFixed(1)}`,
+);
