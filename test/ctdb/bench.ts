@@ -7,8 +7,10 @@ import { parseArgs } from 'node:util';
 import { PROFILES } from '../../src/ctdb/profiles.ts';
 import { DEFAULT_RELEASE, etcdVersion } from '../support/etcd-programs.ts';
 import { runChecked } from '../support/processes.ts';
+import { optionsOf } from './support/bed.ts';
 import { eventNamed } from './support/events.ts';
 import { Judge } from './support/judge.ts';
+import { OUR_BINARY } from './support/node.ts';
 import {
   HEADER,
   KINDS,
@@ -37,6 +39,7 @@ const EVENT_GROUPS = { notice: TABLE_EVENTS, profiles: PROFILE_TABLE_EVENTS };
 const { values } = parseArgs({
   options: {
     trials: { type: 'string', default: '3' },
+    jobs: { type: 'string', default: '1' },
     seconds: { type: 'string' },
     minutes: { type: 'string' },
     kinds: { type: 'string', default: Object.keys(KINDS).join() },
@@ -55,39 +58,40 @@ if (values.help) {
   --set NAME=VALUE  changes the profile: a tunable, lock_ttl, refresh or leaderTimeoutS
   --seconds N       how long each fault lasts
   --trials N        of each event
+  --jobs N          so many clusters side by side; each trial has a cluster of its own
   --minutes N       repeats the events for so long instead
   --add             to the trials in dist/pauses.csv; with --trials 0, only writes the tables from them
 
-A table in docs/operations.md is rewritten when the trials cover all its rows.
+A table in docs/operations.md is rewritten when the trials of this version cover all its rows.
 The run fails on a lost record, and on an election that the event gives no cause for.`);
   process.exit(0);
 }
 
+const version = /\d+\.\d+\.\d+/.exec(await runChecked(OUR_BINARY, ['--version']))[0];
+
 /** The options of a cluster with that profile, changed by --set. */
-function optionsOf(profile) {
-  const { config, tunables, leaderTimeoutS } = structuredClone(PROFILES[profile]);
-  const options = { settings: config, tunables, leaderTimeoutS };
+function changedOptionsOf(profile) {
+  const options = optionsOf(profile);
   for (const [name, value] of values.set.map((setting) => setting.split('=')))
-    ([options, config].find((group) => name in group) ?? tunables)[name] = Number(value);
+    ([options, options.settings].find((group) => name in group) ?? options.tunables)[name] = Number(value);
   return options;
 }
 
-async function measure(kind, profile, events) {
-  const options = { lock: kind, files: true, ...optionsOf(profile) };
+async function measure({ kind, profile, trial }, events) {
+  const options = { lock: kind, files: true, ...changedOptionsOf(profile) };
   // The Python helper runs with its own defaults.
   if (kind === 'python') delete options.settings;
   const label = [profile, ...values.set, ...(values.seconds ? [`for ${values.seconds} s`] : [])].join(' ');
   // Each trial is written down as it ends: a run that is interrupted has still measured something.
   const record = (result) =>
-    appendFileSync(TRIALS, `${toLine({ kind, profile: label, load: loadavg()[0], ...result })}\n`);
+    appendFileSync(TRIALS, `${toLine({ version, kind, profile: label, load: loadavg()[0], ...result })}\n`);
   let scene = await Scene.make(options);
-  const endMs = Date.now() + Number(values.minutes) * 60_000;
-  const isWanted = (trial) => (values.minutes ? Date.now() < endMs : trial <= Number(values.trials));
-  for (let trial = 1; isWanted(trial); trial += 1) {
+  const endMs = Date.now() + Number(values.minutes ?? 0) * 60_000;
+  do {
     for (const event of events) {
       const judge = new Judge(scene.ctdb);
       await delay(RERECOVERY_MS + Math.random() * 2_000);
-      console.log(`${new Date().toISOString()} ${kind}, ${label}, trial ${trial}: ${event.name}`);
+      scene.title = `${new Date().toISOString()} ${kind}, ${label}, trial ${trial}: ${event.name}`;
       try {
         record(await scene.play(event, Number(values.seconds ?? event.seconds)));
         if (!event.moves && judge.lines(/^Start election/).length > 0) {
@@ -100,13 +104,13 @@ async function measure(kind, profile, events) {
       } catch (error) {
         if (error instanceof AssertionError) throw error;
         // What is left of the cluster is of no use for the next trial.
-        console.log(error);
+        console.log(scene.title, error);
         record({ event: event.name, leaderS: 'none', seen: [] });
         await scene[Symbol.asyncDispose]();
         scene = await Scene.make(options);
       }
     }
-  }
+  } while (Date.now() < endMs);
   await scene[Symbol.asyncDispose]();
 }
 
@@ -118,13 +122,21 @@ const events = values.events
 const isWithFile = ({ etcd, name }) => !etcd && name !== 'leader is cut off';
 
 if (!values.add) writeFileSync(TRIALS, `${HEADER}\n`);
-for (const kind of Number(values.trials) > 0 ? values.kinds.split(',') : [])
-  for (const profile of values.profiles.split(','))
-    await measure(kind, profile, kind === 'fcntl' ? events.filter(isWithFile) : events);
+const trialCount = values.minutes ? 1 : Number(values.trials);
+const tasks = Array.from({ length: trialCount }, (_, index) => index + 1).flatMap((trial) =>
+  values.kinds
+    .split(',')
+    .flatMap((kind) => values.profiles.split(',').map((profile) => ({ kind, profile, trial }))),
+);
+async function work() {
+  for (let task; (task = tasks.shift());)
+    await measure(task, task.kind === 'fcntl' ? events.filter(isWithFile) : events);
+}
+await Promise.all(Array.from({ length: Number(values.jobs) }, work));
 
 const asked = [`--admindir=${ROOT}/var/lib/dpkg`, '--show', '--showformat=${Version}', 'ctdb'];
-const version = (await runChecked('dpkg-query', asked)).replace(/^\d+:|[+-].*/g, '');
-const trials = readTrials(readFileSync(TRIALS, 'utf8'));
+const ctdbVersion = (await runChecked('dpkg-query', asked)).replace(/^\d+:|[+-].*/g, '');
+const trials = readTrials(readFileSync(TRIALS, 'utf8')).filter((trial) => trial.version === version);
 console.log(profilesTable(trials));
 
 /** Rewrites a block of the page, if our lock was tried with each of the events in each of the profiles. */
@@ -146,12 +158,12 @@ function writeBlock(name, rows, profiles, textOf) {
 }
 
 writeBlock('what users notice', TABLE_EVENTS, ['default'], (used, rounds, load) => {
-  const method = `Measured by \`npm run bench:ctdb\`: smbd and CTDB ${version} on three nodes, etcd ${etcdVersion(DEFAULT_RELEASE)} with three members, all on one
-machine with ${cpus().length} cores, at a load of ${load}.
+  const method = `Measured with version ${version} by \`npm run bench:ctdb\`: smbd and CTDB ${ctdbVersion} on three nodes, etcd ${etcdVersion(DEFAULT_RELEASE)} with
+three members, all on one machine with ${cpus().length} cores, at a load of ${load}.
 Clients of Samba write a record and read it back, five times a second. A pause is the time between
 two records; the table has the shortest and the longest of ${rounds} trials. *Nothing*: no pause reached 1 s. *Reconnect*: the
 client lost its connection and made a new one. That can also happen on another node, when CTDB moves addresses back.
-Each acknowledged record was compared with the file afterwards, and was there, once and whole.`;
+The run fails unless each acknowledged record is in the file afterwards, once and whole.`;
   return pausesTable(used, method);
 });
 
@@ -161,7 +173,7 @@ writeBlock(
   Object.keys(PROFILES),
   (used, rounds, load) => `${profilesTable(used)}
 
-Measured [as above](#what-users-notice) in ${rounds} trials, on ${cpus().length} cores at a load of ${load}, by
+Measured with version ${version} [as above](#what-users-notice), in ${rounds} trials on ${cpus().length} cores at a load of ${load}, by
 \`npm run bench:ctdb -- --events profiles --profiles default,fast --kinds ours,fcntl\`.
 `,
 );

@@ -41,6 +41,7 @@ const GROUPS = {
 };
 
 const COLUMNS = [
+  'version',
   'kind',
   'profile',
   'event',
@@ -50,7 +51,7 @@ const COLUMNS = [
 ];
 
 /** One line of the file of trials: of each group of clients, the longest pause and the worst that one saw. */
-export function toLine({ kind, profile, event, load, leaderS, seen }) {
+export function toLine({ version, kind, profile, event, load, leaderS, seen }) {
   const cells = Object.values(GROUPS).flatMap(({ isIn }) => {
     const group = seen.filter(isIn);
     if (group.length === 0) return ['', ''];
@@ -58,6 +59,7 @@ export function toLine({ kind, profile, event, load, leaderS, seen }) {
     return [Math.max(...group.map(({ pauseS }) => pauseS)).toFixed(1), worst];
   });
   return [
+    version,
     kind,
     profile,
     event,
@@ -96,14 +98,14 @@ function cell(trials, which) {
   return worst === 'nothing' ? worst : `${worst}, ${range(seen.map((trial) => trial[`${which}S`]))}`;
 }
 
-/** The shortest and the longest of some times, and in how many trials the service did not come back. */
+/** The shortest and the longest of some times, and whether the service did not come back in a trial. */
 function times(trials, seconds) {
-  const lost = trials.filter(({ leaderS }) => leaderS === 'none').length;
+  const isLost = trials.some(({ leaderS }) => leaderS === 'none');
   const parts = [
     ...(seconds.length === 0 ? [] : [range(seconds)]),
-    ...(lost === 0 ? [] : [`**outage of over 2 minutes: ${lost} of ${trials.length}**`]),
+    ...(isLost ? ['**over 2 minutes**'] : []),
   ];
-  return parts.join('; ');
+  return parts.join(', or ');
 }
 
 const table = (head, rows) =>
