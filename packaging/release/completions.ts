@@ -24,7 +24,7 @@ export function bashCompletion(): string {
   return `# Completion of ${PROGRAM} for bash.
 
 _${PROGRAM}() {
-  local command= at offer
+  local command='' at offer
   for ((at = 1; at < COMP_CWORD; at++)); do
     case \${COMP_WORDS[at]} in
       ${pattern(true)} | ${pattern(false)}) ((at++)) ;;
