@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Makes .cache/bench/bookworm, a root file system of Debian 12 with CTDB and the helper in Python as apt installs it. The
-# root of the tests with CTDB has none of the packages that others only recommend; apt installs those by default, and
-# dnspython, which the helper uses through python-etcd, imports what it finds of them. Does only what is missing.
+# Makes .cache/ctdb/bookworm-recommended: the root of Debian 12 with the packages that the Python helper's libraries
+# recommend. apt installs those by default, and dnspython, which the helper uses through python-etcd, imports what it finds
+# of them. Does only what is missing.
 #
 # Usage: test/bench/setup.sh
 set -euo pipefail
@@ -16,7 +16,7 @@ mkdir -p "$cache/bench"
 exec 7>"$cache/bench/setup.lock"
 flock 7
 
-root=$cache/bench/bookworm
+root=$cache/ctdb/bookworm-recommended
 if [ -e "$root/.complete" ]; then exit 0; fi
 
 say 'adding what is recommended to a root with the helper in Python'
