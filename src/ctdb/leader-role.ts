@@ -28,8 +28,7 @@ export async function setLeaderRole(run: RunCommand, pnn: number, role: 'on' | '
 }
 
 // `read` returns when this process is gone. The pause lets a `setleaderrole off` that is still under way finish first.
-const RESTORE_SCRIPT =
-  'read -r line; sleep 1; for pnn; do ctdb -T 10 -n "$pnn" setleaderrole on & done; wait';
+const RESTORE_SCRIPT = 'read -r _; sleep 1; for pnn; do ctdb -T 10 -n "$pnn" setleaderrole on & done; wait';
 
 /** Turns the roles on if this process dies before it calls the result: by a hangup, a second Ctrl-C or SIGKILL. */
 export function restoreRolesOnDeath(pnns: readonly number[], env: Environment): Disposer {
