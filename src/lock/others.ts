@@ -46,7 +46,7 @@ async function compare(member: Member, call: CallOptions, held: HeldKey, members
   const { endpoint } = held.home;
   const home = members.all.find((each) => each.endpoint === endpoint) ?? member;
   if (!isHeld((await home.confirmKey(held.key, held.createRevision, call)).found, held)) return header;
-  const what = `is another store than ${endpoint}, which has the key of the lock`;
+  const what = `does not share its data with ${endpoint}, which has the key of the lock`;
   throw new EtcdError('otherStore', member.endpoint, what, ONE_CLUSTER);
 }
 
