@@ -50,6 +50,13 @@ export async function makeDirectory(path: string, mode: number): Promise<void> {
   await syncDirectory(dirname(path));
 }
 
+export function removeFile(path: string): Promise<void> {
+  return onPath(path, async () => {
+    await rm(path);
+    await syncDirectory(dirname(path));
+  });
+}
+
 export interface WriteOptions {
   readonly mode: number;
   /** Gets the new file while it is still empty, and has another name. */

@@ -184,12 +184,32 @@ export const COMMANDS = {
     failure: 'Cannot join',
     options: {
       'dry-run': { help: 'print the steps, and change nothing' },
+      prepare: {
+        help: 'set up and test all that does not touch CTDB, which may go on running with another lock',
+      },
       etcd: { value: path('PATH'), help: "run this etcd binary instead of the distribution's" },
       replace: { help: 'take the place of a dead member in the running cluster' },
     },
     operand: { name: 'FILE' },
-    exitStatus: '0 the node is set up, 2 refused or failed',
-    examples: ['join fs1.bundle', 'join --etcd /usr/local/bin/etcd fs1.bundle', 'join --replace fs3.bundle'],
+    exitStatus: '0 the node is set up, 1 with --prepare: not all members serve it yet, 2 refused or failed',
+    examples: [
+      'join fs1.bundle',
+      'join --etcd /usr/local/bin/etcd fs1.bundle',
+      'join --replace fs3.bundle',
+      'join --prepare fs1.bundle',
+    ],
+  },
+  leave: {
+    summary: 'undo join on this node',
+    description: `Shows its steps and asks for confirmation. Stops the etcd member and moves its data aside, removes the
+      units, drop-ins and keys, and takes back those lines of CTDB's files that join set and nobody has changed since.
+      Refuses while CTDB runs on this node with this lock, and warns if the remaining members have no quorum. It does
+      not remove the member from etcd: retire the node with init for that. It is safe to repeat.`,
+    failure: 'Cannot leave',
+    options: { 'dry-run': { help: 'print the steps, and change nothing' }, force: { help: 'do not ask' } },
+    exitStatus:
+      '0 the node has left or never joined, 1 not confirmed and nothing was changed, 2 refused or failed',
+    examples: ['leave --dry-run', 'leave'],
   },
 } as const satisfies Record<string, CommandSpec>;
 

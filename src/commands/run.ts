@@ -3,6 +3,7 @@
  * in `inspect`, `ctdb` and `cli`. The helper loads none of them.
  */
 import { ConfigError, DiagnosticError } from '../base/errors.ts';
+import { wrapping } from '../cli/output.ts';
 import { type Args, type CommandName, COMMANDS } from '../cli/table.ts';
 import { askOnTerminal, makeOutput } from '../cli/terminal.ts';
 import { type CommandContext, type CommandStatus, failureLine } from './context.ts';
@@ -19,6 +20,7 @@ const MODULES: { readonly [Name in CommandName]: () => Promise<Command<Name>> } 
   release: () => import('./release/release.ts'),
   init: () => import('./init/init.ts'),
   join: () => import('./join/join.ts'),
+  leave: () => import('./leave/leave.ts'),
 };
 
 /** What `main.ts` passes in. The terminal is added here. */
@@ -33,7 +35,11 @@ const OUTPUT_LOST = 3;
 
 /** Runs a command on this terminal. */
 export async function runCommand(args: Args, runtime: CommandRuntime): Promise<CommandStatus> {
-  const [out, err] = [makeOutput(STDOUT, runtime.env), makeOutput(STDERR, runtime.env)];
+  const isForPrograms = Object.entries(args.options).some(
+    ([name, value]) => ['json', 'openmetrics', 'plugin'].includes(name) && value === true,
+  );
+  const stdout = makeOutput(STDOUT, runtime.env);
+  const [out, err] = [isForPrograms ? stdout : wrapping(stdout), wrapping(makeOutput(STDERR, runtime.env))];
   const ask: CommandContext['ask'] = (question) => askOnTerminal(question, err, runtime.interrupted);
   let status: CommandStatus = 2;
   try {

@@ -4,7 +4,9 @@ import { UsageError } from '../base/errors.ts';
 import { clusterIdText } from '../base/ids.ts';
 import { parseCommandLine } from '../cli/parse.ts';
 import { PROGRAM } from '../cli/table.ts';
+import { KEYS } from '../config/keys.ts';
 import type { ConfigChoice } from '../config/loader.ts';
+import { lockDirectory } from '../lock/lock-key.ts';
 import { ctdbFile, type Environment } from './paths.ts';
 
 export type LockString =
@@ -43,6 +45,13 @@ export function formatLockString(
     ...(configFile === undefined ? [] : ['-c', configFile]),
     ...(verbosity === 0 ? [] : [`-${'v'.repeat(verbosity)}`]),
   ].join(' ');
+}
+
+/** The lock string that `join` sets: the lock of this name, in its default directory. */
+export function lockStringOf({ name, id }: { readonly name: string; readonly id: string }): string {
+  const directory = lockDirectory(KEYS.lock_prefix.standard, KEYS.locks_dir.standard, name);
+  const given = { name: undefined, directory, clusterId: id };
+  return formatLockString({ given, configFile: undefined, verbosity: 0 });
 }
 
 /** The configuration file that the helper reads. CTDB starts it in the root directory. */

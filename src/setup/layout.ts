@@ -6,6 +6,8 @@ export const STATE_DIRECTORY = `/var/lib/${SERVICE}`;
 export const FILES = {
   /** The cluster as of the last complete `join`. */
   installed: `/etc/${SERVICE}/cluster.json`,
+  /** What `join` has changed in CTDB's files. */
+  journal: `/etc/${SERVICE}/journal.json`,
   ca: `/etc/${SERVICE}/ca.pem`,
   client: `/etc/${SERVICE}/client.pem`,
   member: `/etc/${SERVICE}/member.pem`,
@@ -15,6 +17,8 @@ export const FILES = {
   etcdctl: `/etc/${SERVICE}/etcdctl.sh`,
   unit: `${SYSTEMD_DIRECTORY}/${SERVICE}.service`,
 } as const;
+
+export const ADDRESS_DROP_IN = 'ctdb.service.d/wait-for-address.conf';
 
 /** The first line of a file that belongs to `join` as a whole. */
 export const HEADER = '# Written by ctdb_etcd_lock join, which overwrites changes.';

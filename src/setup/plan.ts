@@ -6,8 +6,8 @@ import type { Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { FileError, readFileInTime } from '../base/read-file.ts';
-import { makeDirectory, mustRun, onPath, writeAtomically } from '../bundle/system.ts';
-import { printable } from '../cli/output.ts';
+import { makeDirectory, mustRun, onPath, removeFile, writeAtomically } from '../bundle/system.ts';
+import { type Output, printable } from '../cli/output.ts';
 import { utf8Of } from '../config/text-file.ts';
 
 export interface Step {
@@ -90,6 +90,22 @@ export class Plan {
 
   constructor(run: RunCommand) {
     this.#run = run;
+  }
+
+  /** Takes the steps in their order, or only prints them. */
+  async apply(isDry: boolean, out: Output, interrupted: AbortSignal): Promise<void> {
+    for (const { text, apply } of this.steps) {
+      if (interrupted.aborted)
+        throw new SetupError('join-interrupted', 'interrupted', 'repeat the command to finish');
+      if (!isDry) await apply();
+      out.write(`${isDry ? 'Would' : 'Done:'} ${text}\n`);
+    }
+  }
+
+  /** Plans to remove a file, if there is one. */
+  addRemoval(path: string): void {
+    if (lstatSync(path, { throwIfNoEntry: false }) !== undefined)
+      this.steps.push({ text: `remove ${path}`, apply: () => removeFile(path) });
   }
 
   addCommand(program: string, ...args: readonly string[]): void {

@@ -1,9 +1,10 @@
+/** Files of `key = value` lines. Their texts are in Latin-1, which maps each byte to one character, so any comment survives. */
 import { utf8Of } from '../config/text-file.ts';
 
-/** Values by key. An undefined value removes the key. */
-export type Settings = Readonly<Record<string, string | number | undefined>>;
+/** Values by key. An undefined value removes the key, and a list stands for whole lines, as `linesSetting` gives them. */
+export type Settings = Readonly<Record<string, string | number | readonly string[] | undefined>>;
 
-interface Syntax {
+export interface Syntax {
   /** Between key and value in a new line. */
   readonly separator: string;
   /** The section of an INI file that has the settings. */
@@ -12,36 +13,60 @@ interface Syntax {
   readonly keyOf?: (line: string) => string;
 }
 
-/** Sets keys in a file of `key = value` lines. Other lines keep their bytes, except for a byte order mark and UTF-16. */
-export function withSettings(
-  file: Buffer | undefined,
-  settings: Settings,
-  { separator, section, keyOf }: Syntax,
-): Buffer {
+interface Line {
+  /** With its line ending. */
+  readonly text: string;
+  readonly isInSection: boolean;
+  readonly spelling: string;
+}
+
+function parse(file: Buffer | undefined, { section, keyOf }: Syntax): Line[] {
+  const content = utf8Of(file ?? Buffer.alloc(0)).toString('latin1');
+  let current: string | undefined;
+  return (content.match(/[^\n]*\n|[^\n]+/g) ?? []).map((text) => {
+    if (section !== undefined) current = /^\s*\[([^\]]*)\]/.exec(text)?.[1] ?? current;
+    const spelling = keyOf?.(text) ?? text.replace(/=.*/s, '').trim().replace(/\s+/g, ' ');
+    return { text, isInSection: current === section, spelling };
+  });
+}
+
+const sets = ({ isInSection, spelling }: Line, key: string): boolean =>
+  isInSection && spelling.toLowerCase() === key.toLowerCase();
+
+/** What follows the first `=` of a line. */
+export const valueIn = (line: string): string => line.replace(/^[^=]*=?/, '').trim();
+
+/** The lines that set a key, without their line endings. */
+export const linesSetting = (file: Buffer | undefined, key: string, syntax: Syntax): string[] =>
+  parse(file, syntax)
+    .filter((line) => sets(line, key))
+    .map(({ text }) => text.replace(/\r?\n$/, ''));
+
+/** Sets keys. Other lines keep their bytes, except for a byte order mark and UTF-16. */
+export function withSettings(file: Buffer | undefined, settings: Settings, syntax: Syntax): Buffer {
   if (file !== undefined && Object.keys(settings).length === 0) return file;
-  // Latin-1 maps each byte to one character, so comments in any encoding survive.
-  const text = utf8Of(file ?? Buffer.alloc(0)).toString('latin1');
-  const newline = text.includes('\r\n') ? '\r\n' : '\n';
-  const linesOf = (key: string): string[] =>
-    settings[key] === undefined
-      ? []
-      : [`${section === undefined ? '' : '\t'}${key}${separator}${settings[key]}${newline}`];
+  const { separator, section } = syntax;
+  const present = parse(file, syntax);
+  const newline = present.some(({ text }) => text.endsWith('\r\n')) ? '\r\n' : '\n';
+  const linesOf = (key: string): string[] => {
+    const value = settings[key] ?? [];
+    const indent = section === undefined ? '' : '\t';
+    const texts = typeof value === 'object' ? value : [`${indent}${key}${separator}${value}`];
+    return texts.map((text) => text + newline);
+  };
 
   const unseen = new Set(Object.keys(settings));
   const lines: string[] = [];
-  let current: string | undefined;
   let sectionEnd = 0;
-  for (const line of text.match(/[^\n]*\n|[^\n]+/g) ?? []) {
-    if (section !== undefined) current = /^\s*\[([^\]]*)\]/.exec(line)?.[1] ?? current;
-    const [name = '', ...value] = line.split('=');
-    const spelling = keyOf?.(line) ?? name.trim().replace(/\s+/g, ' ');
-    const key = Object.keys(settings).find((one) => one.toLowerCase() === spelling.toLowerCase());
-    if (current !== section || key === undefined) lines.push(line);
+  for (const line of present) {
+    const key = Object.keys(settings).find((one) => sets(line, one));
+    if (key === undefined) lines.push(line.text);
     else if (unseen.delete(key)) {
-      const isRight = spelling === key && value.join('=').trim() === settings[key]?.toString();
-      lines.push(...(isRight ? [line] : linesOf(key)));
+      const value = settings[key] ?? [];
+      const isRight = typeof value !== 'object' && line.spelling === key && valueIn(line.text) === `${value}`;
+      lines.push(...(isRight ? [line.text] : linesOf(key)));
     }
-    if (current === section && line.trim() !== '') sectionEnd = lines.length;
+    if (line.isInSection && line.text.trim() !== '') sectionEnd = lines.length;
   }
 
   const added = [...unseen].flatMap(linesOf);

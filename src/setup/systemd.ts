@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
+import { SetupError } from '../base/errors.ts';
 import { mustRun } from '../bundle/system.ts';
 
 export interface UnitState {
@@ -7,6 +9,18 @@ export interface UnitState {
   readonly isActive: boolean;
   readonly isEnabled: boolean;
   readonly isMasked: boolean;
+}
+
+/** @throws {SetupError} */
+export function requireRootAndSystemd(): void {
+  if (process.getuid?.() !== 0) throw new SetupError('join-system', 'it needs root', 'run it with sudo');
+  // The test of sd_booted(3).
+  if (!existsSync('/run/systemd/system'))
+    throw new SetupError(
+      'join-system',
+      'systemd is not running',
+      'set etcd and CTDB up by hand on this system',
+    );
 }
 
 /** A unit that does not exist is neither running nor enabled. */

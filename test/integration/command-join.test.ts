@@ -101,18 +101,18 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
 
     const { stdout, stderr } = await node.try(`umask 077; ${join()}`);
     assert.ok(stdout.startsWith(announced.replaceAll('Would', 'Done:')), stdout + stderr);
-    assert.deepEqual(stderr.match(/(?<=\[)join-\w+/g), ['join-migration', 'join-nodes', 'join-route']);
+    assert.deepEqual(stderr.match(/(?<=\[)join-\w+/g), ['join-route', 'join-migration', 'join-nodes']);
     assert.equal(
       await node.run('cd /etc/ctdb; cat site.conf.~1~ etcd.~1~ nodes'),
       `${conf}${config}10.1.0.1\n`,
     );
     assert.match(
       await node.run('cat /etc/ctdb/site.conf'),
-      /^\[cluster\]\n\tcluster lock = !.*\n.*\n\[logging\]\n.*INFO\n$/,
+      /^\[cluster\]\n\tcluster lock = !.*\n\[logging\]\n.*INFO\n$/,
     );
     assert.match(stdout, /- host = old\n.*- username.*\n.*- password/);
     assert.doesNotMatch(stdout, /s3cret|RecoveryDropAllIPs/);
-    assert.match(await node.run('cat /etc/ctdb/etcd'), /^refresh = 2\nfence = no\nhosts = /);
+    assert.match(await node.run('cat /etc/ctdb/etcd'), /^lock_refresh = 1\nfence = no\nhosts = /);
     const modes = await node.run("cd /etc/ctdb-etcd; stat -c '%a %G' . ca.pem client.pem member.pem");
     assert.equal(modes, '755 root\n644 root\n600 root\n640 ctdb-etcd\n');
 
@@ -153,7 +153,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     const id = BigInt(/"ClusterID" : (\d+)/.exec(list)[1]).toString(16);
     assert.match(await node.run('cat /etc/ctdb/ctdb.conf'), new RegExp(`--cluster-id (0x)?${id}\n`));
 
-    await node.run(`cd /etc/ctdb; sed -i 's/^lock_ttl.*/lock_ttl = 20/' etcd; echo 'watchdog = no' >>etcd
+    await node.run(`cd /etc/ctdb; sed -i '1i lock_ttl = 20' etcd; echo 'watchdog = no' >>etcd
       sed -i '/^hosts/s/$/, more/; s|^cert.*|cert = /own.pem|; s/FILES/RENAMED/' etcd ctdb.conf
       iconv -t UTF-16 -o etcd etcd; cp ${directory}/six/fs1.bundle ${directory}/older.bundle
       sed -i '/cluster lock/s/$/ -v/' ctdb.conf; ctdb-config get cluster 'cluster lock' >/run/reclock`);
@@ -176,6 +176,6 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.match(stderr, /node address.*\[join-nodes\]/);
     assert.equal(await node.run('cat /etc/ctdb/nodes'), 'fd00::1\nfd00::2\n');
     const files = await node.run('cd /etc/ctdb; cat etcd ctdb.tunables');
-    assert.match(files, /^refresh = 1\n.*\nwatchdog = no\nKeepaliveInterval=1$/m);
+    assert.match(files, /^lock_ttl = 6\n[^]*^watchdog = no\nrefresh = 1\n[^]*^KeepaliveInterval=1$/m);
   });
 });

@@ -17,10 +17,18 @@ case $1 in
   disable | stop) kill -9 $(cat /run/\${!#}.pid); rm /run/\${!#}.pid ;;
 esac`,
   ctdb: `case $* in
-  *listnodes) sed 's/.*/|0|&|/' /etc/ctdb/nodes ;;
-  *) cat /run/reclock || { echo 'Failed to connect to CTDB daemon' >&2; exit 1; } ;;
+  *listnodes) [ ! -e /run/ctdb-hook ] || . /run/ctdb-hook
+    list=$(ctdb-config get cluster 'nodes list')
+    awk 'NF && n++ >= 0 && $1 !~ /^#/ { print "|" n - 1 "|" $1 "|" }' "\${list:-/etc/ctdb/nodes}" ;;
+  *listvars) cat /etc/ctdb/ctdb.tunables /run/tunables 2>/dev/null || true ;;
+  *version) echo 4.22.0 ;;
+  *) cat /run/reclock || { echo 'connect() failed, errno=2
+Failed to connect to CTDB daemon' >&2; exit 1; } ;;
 esac`,
-  'ctdb-config': `sed -n "/^\\[[^]]*$/q; s/^\\s*$3 = //p" "\${CTDB_BASE:-/etc/ctdb}/ctdb.conf"`,
+  'ctdb-config': `cd "\${CTDB_BASE:-/etc/ctdb}"
+script=$(sed -n 's/^\\s*debug script = //p' ctdb.conf)
+[ -e "\${script:-.}" ] || { echo 'conf: debug script does not exist' >&2; exit 22; }
+sed -n "/^\\[[^]]*$/q; s/^\\s*$3 = //p" ctdb.conf`,
 };
 
 // The layers are in memory: in a container /tmp is an overlay itself, which cannot be an upper layer.
@@ -30,7 +38,7 @@ for d in /etc /var /usr/libexec; do
   mkdir -p layers/upper$d layers/work$d
   mount -t overlay -o lowerdir=$d,upperdir=$PWD/layers/upper$d,workdir=$PWD/layers/work$d overlay $d
 done
-mount -t tmpfs tmpfs /run
+mount -t tmpfs -o mode=755 tmpfs /run
 rm -rf /etc/ctdb /etc/ctdb-etcd /var/lib/ctdb-etcd /usr/libexec/ctdb
 mkdir -p /run/systemd/system /run/bin /etc/ctdb /usr/libexec/ctdb
 ln -s "$1" /usr/libexec/ctdb/ctdb_etcd_lock

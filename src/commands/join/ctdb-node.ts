@@ -1,30 +1,41 @@
-/** The configuration of CTDB and of the helper. */
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+/** The configuration of CTDB and of the helper. What a site has tuned stays, unless `init` was given a profile. */
+import { mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
-import { canonicalAddress, type Cluster, type Node } from '../../bundle/cluster.ts';
+import type { Cluster, Node } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { onPath } from '../../bundle/system.ts';
-import { PROGRAM } from '../../cli/table.ts';
+import { type Args, PROGRAM } from '../../cli/table.ts';
 import { ConfigFile } from '../../config/file.ts';
-import { KEYS } from '../../config/keys.ts';
 import { askCtdbConfig, type CtdbConf, readCtdbConf } from '../../ctdb/conf.ts';
 import { DROP_IN_FILES } from '../../ctdb/drop-in.ts';
-import { formatLockString, parseLockString } from '../../ctdb/lock-string.ts';
-import { listNodes } from '../../ctdb/nodes.ts';
-import { ctdbFile } from '../../ctdb/paths.ts';
-import { PROFILES } from '../../ctdb/profiles.ts';
-import { outputOf, runCtdb } from '../../ctdb/tool.ts';
-import { lockDirectory } from '../../lock/lock-key.ts';
-import type { CommandContext } from '../context.ts';
-import { helperConfigOf, maskedLine } from './helper-config.ts';
-import { HEADER, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
+import { helperConfigPath, lockStringOf, parseLockString } from '../../ctdb/lock-string.ts';
+import { ctdbFile, type Environment } from '../../ctdb/paths.ts';
+import { type Profile, PROFILES } from '../../ctdb/profiles.ts';
+import { outputOf } from '../../ctdb/tool.ts';
+import { readTunables } from '../../ctdb/tunables.ts';
+import { readTunablesFiles } from '../../ctdb/tunables-files.ts';
+import { insisting, readRunningLock } from '../../setup/ask-ctdb.ts';
+import {
+  ACCEPTED_WARNINGS,
+  connectionOf,
+  EDITED_FILES,
+  type EditedFile,
+  HELPER,
+  hostsOf,
+  LEGACY_TUNABLES,
+  namesCluster,
+} from '../../setup/ctdb-files.ts';
+import { edit, type Journal, undo } from '../../setup/journal.ts';
+import { ADDRESS_DROP_IN, HEADER, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
 import { type Plan, readIfPresent } from '../../setup/plan.ts';
-import { withSettings } from '../../setup/settings.ts';
+import { linesSetting } from '../../setup/settings.ts';
+import type { CommandContext } from '../context.ts';
+import { planNodesFile } from './nodes-file.ts';
 
-const HELPER = `/usr/libexec/ctdb/${PROGRAM}`;
 const COMMAND_TIMEOUT_MS = 10_000;
 
 const addressDropIn = ({ address }: Node): string => `${HEADER}
@@ -34,74 +45,78 @@ ExecStartPre=/bin/sh -c 'until ip -o address show to ${address} -tentative | gre
 TimeoutStartSec=10min
 `;
 
-/** @param installed the cluster as the last `join` knew it. Only what has changed since is set, so local edits stay. */
+/** What the content of each file depends on. */
+interface Situation {
+  readonly run: RunCommand;
+  readonly env: Environment;
+  readonly journal: Journal;
+  readonly cluster: Cluster;
+  /** The cluster as the last `join` knew it. Only what has changed since is set, so local edits stay. */
+  readonly installed: Cluster | undefined;
+  /** Set if the administrator has chosen it since the last `join`. */
+  readonly profile: Profile | undefined;
+  readonly lock: string;
+  /** CTDB up to 4.15. */
+  readonly isLegacy: boolean;
+}
+
 export async function planCtdbNode(
   plan: Plan,
-  { cluster, node }: Bundle,
+  journal: Journal,
+  bundle: Bundle,
   installed: Cluster | undefined,
-  { run, env }: CommandContext,
+  options: Args<'join'>['options'],
+  context: CommandContext,
 ): Promise<void> {
+  const { cluster, node } = bundle;
   if (!node.runsCtdb) return;
+  const [run, env] = [insisting(context.run), context.env];
   await requirePrograms(run);
+  const oldConf = await readIfPresent(ctdbFile(env, 'ctdb.conf'));
   const old = await readCtdbConf(run, env);
-  const lock = lockStringOf(cluster, old.lock);
-  const isRunning = await isRunningWith(lock, run);
-  if (/^# CTDB-RA:/m.test(old.text)) {
-    const remedy = `set the parameter ctdb_recovery_lock of its CTDB resource to ${lock}`;
-    plan.warnings.push({ id: 'join-migration', message: 'Pacemaker overwrites ctdb.conf', remedy });
-  } else if (old.lock !== '' && old.lock !== lock) {
-    const remedy = 'stop CTDB and run join on all nodes before you start it on any';
-    plan.warnings.push({ id: 'join-migration', message: `the lock was ${quote(old.lock)}`, remedy });
+  // A string for this etcd stays as the administrator has it: CTDB compares it between the nodes.
+  const lock = namesCluster(old.lock, cluster.id) ? old.lock : lockStringOf(cluster);
+  const isRunning = await isRunningWith(lock, plan, options, context.run);
+  const isPacemaker = /^# CTDB-RA:/m.test(old.text);
+  if (old.lock !== lock && (isPacemaker || (old.lock !== '' && !options.prepare))) {
+    const [message, remedy] = isPacemaker
+      ? ['Pacemaker writes ctdb.conf', `set ctdb_recovery_lock of its CTDB resource to ${quote(lock)}`]
+      : [`the lock was ${quote(old.lock)}`, 'stop CTDB and run join on all nodes before you start it on any'];
+    plan.warnings.push({ id: 'join-migration', message, remedy });
   }
 
-  const configPath = ctdbFile(env, 'etcd');
-  const config = helperConfigOf(configPath, await readIfPresent(configPath), cluster, installed);
-  const profile = installed?.profile === cluster.profile ? undefined : PROFILES[cluster.profile];
-  // Up to 4.15, CTDB has no leader timeout, and bans a node for 300 s when it does not get the lock at once.
-  const isLegacy = (await readAsCtdbConf(Buffer.alloc(0), run)).option === 'recovery lock';
-
-  const timeout = profile && { 'leader timeout': profile.leaderTimeoutS };
-  const options = isLegacy
-    ? { 'recovery lock': lock }
-    : { 'cluster lock': lock, 'recovery lock': undefined, ...timeout };
-  const conf = withSettings(await readIfPresent(old.path), options, { separator: ' = ', section: 'cluster' });
-  const reading = await readAsCtdbConf(conf, run);
-  if (reading.lock !== lock) {
-    const reason = reading.refused ?? 'it stops reading at a malformed line';
-    throw new SetupError(
-      'join-ctdb-conf',
-      `CTDB would not find the lock in ${quote(old.path)}: ${reason}`,
-      'correct that file',
-    );
-  }
-  const tunablesPath = ctdbFile(env, 'ctdb.tunables');
-  const tunables: Record<string, number> = {
-    ...profile?.tunables,
-    ...(isLegacy && profile && { RecoveryBanPeriod: 5 }),
+  const isChosen =
+    (cluster.isProfileGiven && installed?.isProfileGiven !== true) ||
+    cluster.profile !== (installed ?? cluster).profile;
+  const profile = isChosen ? PROFILES[cluster.profile] : undefined;
+  const isLegacy = (await readAsCtdbConf(Buffer.alloc(0), run, env)).option === 'recovery lock';
+  const situation = { run, env, journal, cluster, installed, profile, lock, isLegacy };
+  const addFile = async (name: EditedFile, content: Buffer): Promise<boolean> => {
+    const path = ctdbFile(env, name);
+    if (content.length === 0 && (await readIfPresent(path)) === undefined) return false;
+    return plan.addFile(path, content, { show: EDITED_FILES[name].show });
   };
-  // Without the fence, only CTDB's own limit takes the addresses from a node that is cut off.
-  if (!new ConfigFile(configPath, config).get('fence')) delete tunables['RecoveryDropAllIPs'];
-  const changes = [
-    await plan.addFile(old.path, conf, { show: String }),
-    // The shell script that reads this file in older releases allows no spaces.
-    await plan.addFile(
-      tunablesPath,
-      withSettings(await readIfPresent(tunablesPath), tunables, { separator: '=' }),
-      { show: String },
-    ),
-  ];
-  await plan.addFile(configPath, config, { show: maskedLine });
 
-  const units = { ...DROP_IN_FILES, 'ctdb.service.d/wait-for-address.conf': addressDropIn(node) };
+  const config = await helperConfigOf(situation);
+  const getsLock = !isPacemaker || old.lock === lock;
+  const hasFence = (await canFence(config, isRunning, situation)) && getsLock;
+  // The tunables come after the lock: with the old one, nothing fences.
+  const changes = [
+    !isPacemaker && (await addFile('ctdb.conf', await ctdbConfOf(oldConf, situation))),
+    await addFile('ctdb.tunables', await tunablesOf(hasFence, situation)),
+  ];
+  await addFile('etcd', config);
+
+  const units = { ...DROP_IN_FILES, [ADDRESS_DROP_IN]: addressDropIn(node) };
   for (const [name, text] of Object.entries(units)) await plan.addFile(`${SYSTEMD_DIRECTORY}/${name}`, text);
   // Last, because Debian enables ctdb.service, and only the lack of this file keeps it from starting without a lock.
-  await planNodesFile(plan, { cluster, node }, installed, ctdbFile(env, 'nodes'), run);
+  await planNodesFile(plan, journal, bundle, installed, { run, env });
 
-  if (!isRunning) plan.next.push('systemctl enable --now ctdb, once all nodes have joined');
-  else
-    plan.next.push(
-      changes.includes(true) ? 'systemctl restart ctdb, one node at a time' : `${PROGRAM} check`,
-    );
+  const [start, restart] = isPacemaker
+    ? ["start Pacemaker's CTDB resource", "restart Pacemaker's CTDB resource"]
+    : ['systemctl enable --now ctdb', 'systemctl restart ctdb'];
+  if (!isRunning) plan.next.push(`${start}, once all nodes have joined`);
+  else plan.next.push(changes.includes(true) ? `${restart}, one node at a time` : `${PROGRAM} check`);
 }
 
 async function requirePrograms(run: RunCommand): Promise<void> {
@@ -118,38 +133,99 @@ async function requirePrograms(run: RunCommand): Promise<void> {
     );
 }
 
-/** A string for this etcd stays as the administrator has it: CTDB compares it between the nodes. */
-function lockStringOf({ name, id }: Cluster, present: string): string {
-  const parsed = parseLockString(present);
-  if (parsed.kind === 'helper' && parsed.choice.given.clusterId === id) return present;
-  const directory = lockDirectory(KEYS.lock_prefix.standard, KEYS.locks_dir.standard, name).slice(0, -1);
-  const given = { name: undefined, directory, clusterId: id };
-  return formatLockString({ given, configFile: undefined, verbosity: 0 }, HELPER);
-}
-
-/** @throws {SetupError} when CTDB runs with another lock */
-async function isRunningWith(lock: string, run: RunCommand): Promise<boolean> {
-  const outcome = await runCtdb(run, ['getreclock']);
-  if (outcome.kind === 'exited' && outcome.stderr.includes('Failed to connect to CTDB daemon')) return false;
-  const running = outputOf(outcome);
-  if (running === lock) return true;
+/** @throws {SetupError} when CTDB runs with another lock, unless its files are left alone */
+async function isRunningWith(
+  lock: string,
+  plan: Plan,
+  options: Args<'join'>['options'],
+  run: RunCommand,
+): Promise<boolean> {
+  const running = await readRunningLock(run);
+  if (running === 'down' || running.lock === lock) return running !== 'down';
   const how =
-    running === undefined
+    running.lock === undefined
       ? 'does not say which lock it uses'
-      : `is running with ${running === '' ? 'no lock' : quote(running)}`;
-  throw new SetupError(
+      : `is running with ${running.lock === '' ? 'no lock' : quote(running.lock)}`;
+  const refusal = new SetupError(
     'join-running',
     `CTDB ${how}`,
-    'stop CTDB on all nodes first, because two locks allow a split brain',
+    'stop CTDB on all nodes first, because two locks allow a split brain; join --prepare works while it runs',
   );
+  if (!options['dry-run'] && !options.prepare) throw refusal;
+  if (!options.prepare) plan.warnings.push(refusal);
+  return false;
+}
+
+async function helperConfigOf({ env, journal, cluster, installed, profile }: Situation): Promise<Buffer> {
+  const present = await readIfPresent(ctdbFile(env, 'etcd'));
+  const hosts = hostsOf(cluster);
+  const has = (key: string): boolean => linesSetting(present, key, EDITED_FILES.etcd).length > 0;
+  // Also after the file was lost, or the package was purged and has brought its sample again.
+  const isNew = installed === undefined || (!has('hosts') && !has('cert'));
+  const settings = isNew
+    ? { ...connectionOf(cluster), ...(!has('accept_warnings') && ACCEPTED_WARNINGS) }
+    : { ...(hosts !== hostsOf(installed) && { hosts }) };
+  const timing = isNew && cluster.isProfileGiven ? PROFILES[cluster.profile] : profile;
+  return edit(journal, 'etcd', present, { ...settings, ...timing?.config });
+}
+
+/** @throws {ConfigError} when the helper would refuse a line of `config` */
+async function canFence(config: Buffer, isRunning: boolean, { run, env, lock }: Situation): Promise<boolean> {
+  const parsed = parseLockString(lock);
+  const ownPath = ctdbFile(env, 'etcd');
+  const path = parsed.kind === 'helper' ? helperConfigPath(parsed.choice, env) : ownPath;
+  const content = path === ownPath ? config : await readIfPresent(path);
+  if (content === undefined || !new ConfigFile(path, content).get('fence')) return false;
+  // The fence is a ban.
+  const readings = [await readTunablesFiles(run, env), ...(isRunning ? [await readTunables(run)] : [])];
+  if (!readings.includes(undefined)) return readings.every((tunables) => tunables?.EnableBans !== 0);
+  await readIfPresent(ctdbFile(env, 'ctdb.tunables')); // names the cause, if it is this file
+  const remedy = `see ctdb listvars and the files in ${ctdbFile(env, 'tunables.d')}, and repeat the command`;
+  throw new SetupError('join-ctdb-conf', "CTDB's tunables cannot be read", remedy);
+}
+
+async function tunablesOf(hasFence: boolean, situation: Situation): Promise<Buffer> {
+  const { env, journal, cluster, installed, profile, isLegacy } = situation;
+  const present = await readIfPresent(ctdbFile(env, 'ctdb.tunables'));
+  // A line that `join` has set before and that is gone now was removed on purpose.
+  const maySet = (key: string): boolean =>
+    profile !== undefined ||
+    (linesSetting(present, key, EDITED_FILES['ctdb.tunables']).length === 0 &&
+      (installed === undefined || journal.files['ctdb.tunables']?.keys[key] === undefined));
+  const { RecoveryDropAllIPs, ...keepalive } = PROFILES[cluster.profile].tunables;
+  const content = edit(journal, 'ctdb.tunables', present, {
+    ...(profile && keepalive),
+    ...(hasFence && maySet('RecoveryDropAllIPs') && { RecoveryDropAllIPs }),
+    ...(isLegacy && maySet('RecoveryBanPeriod') && LEGACY_TUNABLES),
+  });
+  // Without the fence, only CTDB's own limit takes the addresses from a node that is cut off.
+  return hasFence ? content : undo(journal, 'ctdb.tunables', content, 'RecoveryDropAllIPs');
+}
+
+async function ctdbConfOf(present: Buffer | undefined, situation: Situation): Promise<Buffer> {
+  const { run, env, journal, profile, lock, isLegacy } = situation;
+  const timeout = profile && { 'leader timeout': profile.leaderTimeoutS };
+  const options = isLegacy
+    ? { 'recovery lock': lock }
+    : { 'cluster lock': lock, 'recovery lock': undefined, ...timeout };
+  const content = edit(journal, 'ctdb.conf', present, options);
+  const reading = await readAsCtdbConf(content, run, env);
+  if (reading.lock === lock) return content;
+  const reason = reading.refused ?? 'it stops reading at a malformed line';
+  const message = `CTDB would not find the lock in ${quote(ctdbFile(env, 'ctdb.conf'))}: ${reason}`;
+  throw new SetupError('join-ctdb-conf', message, 'correct that file');
 }
 
 /** What the installed CTDB would read from a ctdb.conf with this content. */
-function readAsCtdbConf(content: Buffer, run: RunCommand): Promise<CtdbConf> {
+function readAsCtdbConf(content: Buffer, run: RunCommand, env: Environment): Promise<CtdbConf> {
   return onPath(tmpdir(), async () => {
     const base = await mkdtemp(`${tmpdir()}/${PROGRAM}-`);
     try {
       await writeFile(`${base}/ctdb.conf`, content);
+      // CTDB looks for `debug script` and `lock debug script` beside ctdb.conf.
+      const real = dirname(ctdbFile(env, 'ctdb.conf'));
+      for (const name of await readdir(real).catch(() => []))
+        if (name !== 'ctdb.conf') await symlink(`${real}/${name}`, `${base}/${name}`);
       const runThere: RunCommand = (program, args, timeoutMs) =>
         run('env', ['CTDB_ETCDIR=', `CTDB_BASE=${base}`, program, ...args], timeoutMs);
       return await readCtdbConf(runThere, { CTDB_BASE: base });
@@ -157,38 +233,4 @@ function readAsCtdbConf(content: Buffer, run: RunCommand): Promise<CtdbConf> {
       await rm(base, { recursive: true });
     }
   });
-}
-
-const addressesOf = ({ nodes }: Cluster): string[] =>
-  nodes.filter(({ runsCtdb }) => runsCtdb).map(({ address }) => address);
-
-/** Only a list that `join` wrote is extended. Its lines number the nodes, and CTDB may use another network than etcd. */
-async function planNodesFile(
-  plan: Plan,
-  { cluster, node }: Pick<Bundle, 'cluster' | 'node'>,
-  installed: Cluster | undefined,
-  path: string,
-  run: RunCommand,
-): Promise<void> {
-  const textOf = (one: Cluster): string => `${addressesOf(one).join('\n')}\n`;
-  const [wanted, text] = [addressesOf(cluster), textOf(cluster)];
-  const listed = (await listNodes(run))?.map(({ address }) => canonicalAddress(address));
-  const present = (await readIfPresent(path))?.toString();
-  const extendsOwn = installed !== undefined && present === textOf(installed) && text.startsWith(present);
-  const isWritten = extendsOwn || listed?.length === 0;
-  if (isWritten) {
-    if ((await plan.addFile(path, text, { show: String })) && extendsOwn)
-      plan.next.push('ctdb reloadnodes on one running node, once all nodes have joined');
-  } else if (listed?.join() !== wanted.join())
-    plan.warnings.push({
-      id: 'join-nodes',
-      message: `CTDB's list of nodes stays as it is, and differs from the bundle's: ${wanted.join(', ')}`,
-      remedy:
-        'append new nodes and correct changed addresses, so that ctdb listnodes prints the same on all nodes',
-    });
-  const own = canonicalAddress((await askCtdbConfig(run, 'get', 'cluster', 'node address'))?.value ?? '');
-  if (own !== undefined && own !== node.address && (isWritten || listed?.includes(node.address) === true)) {
-    const message = `ctdb.conf has node address = ${own}, and the list of nodes has this node as ${node.address}`;
-    plan.warnings.push({ id: 'join-nodes', message, remedy: 'correct or remove that line' });
-  }
 }

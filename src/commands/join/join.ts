@@ -3,21 +3,35 @@
  * applies it. A plan has only the steps that are missing, so the command can be repeated at any point.
  */
 import { X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { RunCommand } from '../../base/command.ts';
-import { diagnosticLine } from '../../base/diagnostic.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
-import { clientUrl, type Cluster, membersOf } from '../../bundle/cluster.ts';
+import {
+  CLIENT_PORT,
+  clientUrl,
+  type Cluster,
+  membersOf,
+  type Node,
+  PEER_PORT,
+} from '../../bundle/cluster.ts';
 import { type Bundle, expiryOf, formatCluster, readBundle, readCluster } from '../../bundle/format.ts';
 import { mustRun } from '../../bundle/system.ts';
 import type { Args } from '../../cli/table.ts';
 import { outputOf } from '../../ctdb/tool.ts';
-import type { CommandContext, CommandStatus } from '../context.ts';
+import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import { planCtdbNode } from './ctdb-node.ts';
 import { FILES, HEADER } from '../../setup/layout.ts';
 import { planMember } from './member.ts';
+import { emptyJournal, type Journal, readJournal, saveJournal } from '../../setup/journal.ts';
+import { inferJournal } from '../../setup/old-journal.ts';
 import { Plan, readIfPresent } from '../../setup/plan.ts';
+import { findObstacle } from '../../setup/reach.ts';
+import { requireRootAndSystemd } from '../../setup/systemd.ts';
+
+// A member that has just started needs a moment to find its peers, and they to elect.
+const ELECTION_MS = 5_000;
 
 const etcdctlText = (cluster: Cluster): string => `${HEADER}
 export ETCDCTL_ENDPOINTS='${membersOf(cluster).map(clientUrl).join(',')}'
@@ -28,47 +42,127 @@ export async function run(
   { options, operands }: Args<'join'>,
   context: CommandContext,
 ): Promise<CommandStatus> {
-  const { out, err } = context;
+  const { out, clock, env } = context;
   const bundle = await readBundle(operands[0] ?? '');
-  checkMachine(bundle, context.clock.wallNow());
-  const installed = await readInstalled(bundle);
+  checkMachine(bundle, clock.wallNow());
+  const last = (await readIfPresent(FILES.installed)) && (await readCluster(FILES.installed));
+  const installed = await checkSuccession(last, bundle, clock.wallNow());
+  const journal =
+    (await readJournal()) ?? (last ? await inferJournal(last, env) : emptyJournal(bundle.cluster.id));
 
   const plan = new Plan(context.run);
+  const isDry = options['dry-run'];
+  let obstacles: Diagnostic[] = [];
+  let label = 'After a complete run';
+  try {
+    await makePlan(plan, journal, bundle, installed, options, context);
+    plan.warnings.push(...(journal.unfinished?.warnings ?? []));
+    plan.next.push(...(journal.unfinished?.next ?? []));
+    await (isDry ? plan.apply(true, out, context.interrupted) : apply(plan, journal, bundle, context));
+    label = 'Next';
+    if (plan.steps.length === 0) out.write('Nothing to change\n');
+    out.write(`The bundle's certificates expire on ${expiryOf(bundle.client)}\n`);
+    if (options.prepare && !isDry) obstacles = await testMembers(plan, bundle, context);
+    if (plan.next.length === 0) plan.next.push('run join on the remaining nodes');
+  } finally {
+    // A warning often explains the failure.
+    const warnings = new Map([...plan.warnings, ...obstacles].map((one) => [one.message, one]));
+    for (const warning of warnings.values()) warnOn(context)(warning);
+    if (!isDry) for (const next of new Set(plan.next)) out.write(`${label}: ${next}\n`);
+  }
+  if (!isDry && !options.prepare && journal.unfinished !== undefined)
+    await saveJournal({ ...journal, unfinished: undefined });
+  return obstacles.length > 0 ? 1 : 0;
+}
+
+async function makePlan(
+  plan: Plan,
+  journal: Journal,
+  bundle: Bundle,
+  installed: Cluster | undefined,
+  options: Args<'join'>['options'],
+  context: CommandContext,
+): Promise<void> {
+  if (bundle.node.runsEtcd) await warnOfRoutes(plan, bundle, context.run);
   await plan.addFile(FILES.ca, bundle.ca);
   await plan.addFile(FILES.client, bundle.client, { isSecret: true });
   await plan.addFile(FILES.etcdctl, etcdctlText(bundle.cluster));
   await planMember(plan, bundle, options, context);
-  await planCtdbNode(plan, bundle, installed, context);
+  if (options.prepare) {
+    // Planned and dropped, so that no refusal waits for the downtime.
+    const later = new Plan(context.run);
+    await planCtdbNode(later, structuredClone(journal), bundle, installed, options, context);
+    plan.warnings.push(...later.warnings);
+    return;
+  }
+  await planCtdbNode(plan, journal, bundle, installed, options, context);
   // Last, so that the next run completes an interrupted one.
   await plan.addFile(FILES.installed, formatCluster(bundle.cluster));
-  if (bundle.node.runsEtcd) await warnOfRoutes(plan, bundle, context.run);
-
-  const isDry = options['dry-run'];
-  for (const { text, apply } of plan.steps) {
-    if (context.interrupted.aborted)
-      throw new SetupError('join-interrupted', 'interrupted', 'repeat the command to finish');
-    if (!isDry) await apply();
-    out.write(`${isDry ? 'Would' : 'Done:'} ${text}\n`);
-  }
-  // Also without steps: an earlier run may have been killed just before this.
-  if (!isDry) await mustRun(context.run, 'systemctl', 'daemon-reload');
-  if (plan.steps.length === 0) out.write('Nothing to change\n');
-  out.write(`The bundle's certificates expire on ${expiryOf(bundle.client)}\n`);
-  for (const warning of plan.warnings) err.write(`Warning: ${diagnosticLine(warning)}\n`);
-  if (!isDry)
-    for (const next of plan.next.length > 0 ? plan.next : ['run join on the remaining nodes'])
-      out.write(`Next: ${next}\n`);
-  return 0;
 }
 
-/** What the last `join` installed, if that was the same cluster with this node in the same role. */
-async function readInstalled({ cluster, node, client }: Bundle): Promise<Cluster | undefined> {
-  const installed = existsSync(FILES.installed) ? await readCluster(FILES.installed) : undefined;
+async function apply(
+  plan: Plan,
+  journal: Journal,
+  { cluster }: Bundle,
+  context: CommandContext,
+): Promise<void> {
+  if (plan.steps.length > 0) {
+    journal.clusterId = cluster.id;
+    // Once a file is changed, nothing shows any more what it was. Every other warning is found again while it applies.
+    const warnings = plan.warnings.filter(({ id }) => id === 'join-migration');
+    journal.unfinished = { warnings, next: [...new Set(plan.next)] };
+    await saveJournal(journal);
+  }
+  await plan.apply(false, context.out, context.interrupted);
+  // Also without steps: an earlier run may have been killed just before this.
+  await mustRun(context.run, 'systemctl', 'daemon-reload');
+}
+
+/** Asks each member as the helper will: on its client port, with this node's certificate, for an answer that needs a quorum. */
+async function testMembers(
+  plan: Plan,
+  bundle: Bundle,
+  { out, clock }: CommandContext,
+): Promise<Diagnostic[]> {
+  const deadlineMs = clock.now() + ELECTION_MS;
+  const test = async (member: Node): Promise<Diagnostic[]> => {
+    let obstacle: string | undefined;
+    while (
+      (obstacle = await findObstacle(clientUrl(member), bundle)) !== undefined &&
+      clock.now() < deadlineMs
+    )
+      await delay(500);
+    if (obstacle === undefined) return [];
+    const message = `the member ${member.name} at ${clientUrl(member)} does not serve this node: ${obstacle}`;
+    const remedy = `run join --prepare on all nodes, and open the ports ${CLIENT_PORT} and ${PEER_PORT} between them`;
+    return [{ id: 'join-unready', message, remedy }];
+  };
+  const obstacles = (await Promise.all(membersOf(bundle.cluster).map(test))).flat();
+  if (obstacles.length === 0) out.write('All members serve this node\n');
+  plan.next.push(
+    obstacles.length > 0
+      ? 'repeat the command, until it ends with status 0 on every node'
+      : 'once every node is this far, stop CTDB on all, and run join without --prepare on each',
+  );
+  return obstacles;
+}
+
+/**
+ * Refuses a bundle that is older than what the last `join` installed.
+ * @returns `installed`, if that is the same cluster with this node in the same role
+ */
+async function checkSuccession(
+  installed: Cluster | undefined,
+  { cluster, node, client }: Bundle,
+  nowMs: number,
+): Promise<Cluster | undefined> {
   if (installed?.id !== cluster.id) return undefined;
   const remedy = "run init on the cluster's own directory, and use the new bundle";
   if (installed.caFingerprint !== cluster.caFingerprint)
     throw new SetupError('join-stale', 'the bundle has another CA than this node', remedy);
-  if (issuedAtMs(await readIfPresent(FILES.client)) > issuedAtMs(client))
+  // A certificate from the future, made with a clock that was ahead, must not keep its correction out.
+  const installedAtMs = issuedAtMs(await readIfPresent(FILES.client));
+  if (installedAtMs <= nowMs && installedAtMs > issuedAtMs(client))
     throw new SetupError('join-stale', 'the bundle is older than the one that is installed', remedy);
   const hasSameRole = installed.nodes.some(
     ({ name, runsCtdb }) => name === node.name && runsCtdb === node.runsCtdb,
@@ -101,16 +195,11 @@ function checkMachine({ node, ca, client }: Bundle, nowMs: number): void {
       throw new SetupError(
         'join-expired',
         `the bundle is valid from ${validFrom} to ${validTo}, and it is now ${new Date(nowMs).toUTCString()}`,
-        'set the clock, or run init again for new certificates',
+        nowMs < Date.parse(validFrom)
+          ? 'set the clock; if that of init was ahead, set it and run init again'
+          : 'set the clock, or run init again for new certificates',
       );
-  if (process.getuid?.() !== 0) throw new SetupError('join-system', 'it needs root', 'run it with sudo');
-  // The test of sd_booted(3).
-  if (!existsSync('/run/systemd/system'))
-    throw new SetupError(
-      'join-system',
-      'systemd is not running',
-      'set etcd and CTDB up by hand on this system',
-    );
+  requireRootAndSystemd();
 }
 
 /** etcd refuses a peer whose source address is not in its certificate, and says so only in the other member's log. */

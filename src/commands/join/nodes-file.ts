@@ -1,0 +1,115 @@
+/**
+ * CTDB's nodes file. Its lines, also the commented ones, number the nodes, and the numbers have to be the same everywhere.
+ * So no line is ever moved or removed. A site's own list may use another network than etcd.
+ */
+import type { RunCommand } from '../../base/command.ts';
+import { errorText, SetupError } from '../../base/errors.ts';
+import { quote } from '../../base/quote.ts';
+import {
+  canonicalAddress,
+  clientUrl,
+  type Cluster,
+  membersOf,
+  numberedNodesOf,
+} from '../../bundle/cluster.ts';
+import type { Bundle } from '../../bundle/format.ts';
+import { askCtdbConfig } from '../../ctdb/conf.ts';
+import { ctdbFile, type Environment } from '../../ctdb/paths.ts';
+import { rowsOf, runCtdb } from '../../ctdb/tool.ts';
+import { nodesTextOf } from '../../setup/ctdb-files.ts';
+import type { Journal } from '../../setup/journal.ts';
+import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import { hasKeys } from '../../setup/reach.ts';
+
+// `nodes list` can name a program, which may have to ask a server.
+const LIST_TIMEOUT_MS = 10_000;
+
+/** The address for each number; undefined for a commented line. */
+type Numbering = readonly (string | undefined)[];
+
+const numberingIn = (text: string): Numbering =>
+  (text.match(/\S.*/g) ?? []).map((line) => canonicalAddress(line.trim()));
+
+const describe = (numbering: Numbering): string =>
+  numbering.flatMap((address, pnn) => (address === undefined ? [] : [`${pnn}=${address}`])).join(' ');
+
+/** The list as CTDB reads it from `source`. */
+async function listNodes(run: RunCommand, source: string): Promise<Numbering> {
+  const outcome = await runCtdb(run, ['-X', 'listnodes'], LIST_TIMEOUT_MS);
+  if (outcome.kind !== 'exited' || outcome.code !== 0) {
+    const why = errorText(outcome.kind === 'exited' ? outcome.stderr : 'ctdb is not installed');
+    const remedy = 'correct that, so that ctdb listnodes works';
+    throw new SetupError('join-nodes', `CTDB cannot read its nodes from ${quote(source)}: ${why}`, remedy);
+  }
+  const numbering: (string | undefined)[] = [];
+  for (const [pnn, address = ''] of rowsOf(outcome))
+    numbering[Number(pnn)] = canonicalAddress(address) ?? address;
+  return numbering;
+}
+
+/** Comments retired nodes out. Appends the new ones if the file numbers the others as the last bundle did. */
+function updated(text: string, cluster: Cluster, installed: Cluster | undefined): string {
+  const retired = numberedNodesOf(cluster).filter(({ isRetired }) => isRetired);
+  const withoutRetired = (lines: string): string =>
+    lines.replace(/\S.*/g, (line) =>
+      retired.some(({ address }) => address === canonicalAddress(line.trim())) ? `#${line}` : line,
+    );
+  const result = withoutRetired(text);
+  const known = installed === undefined ? [] : numberingIn(withoutRetired(nodesTextOf(installed)));
+  const wanted = nodesTextOf(cluster).split(/(?<=\n)/);
+  const isKnown = (lines: string): boolean => JSON.stringify(numberingIn(lines)) === JSON.stringify(known);
+  const added = wanted.splice(known.length).join('');
+  if (added === '' || !isKnown(result) || !isKnown(wanted.join(''))) return result;
+  return `${result}${result.endsWith('\n') ? '' : '\n'}${added}`;
+}
+
+export async function planNodesFile(
+  plan: Plan,
+  journal: Journal,
+  bundle: Bundle,
+  installed: Cluster | undefined,
+  { run, env }: { readonly run: RunCommand; readonly env: Environment },
+): Promise<void> {
+  const { cluster, node } = bundle;
+  const warn = (message: string, remedy: string): void => {
+    plan.warnings.push({ id: 'join-nodes', message, remedy });
+  };
+  const path = ctdbFile(env, 'nodes');
+  const wanted = nodesTextOf(cluster);
+  // From Samba 4.21 on, ctdb.conf can name another file or a program.
+  const source = (await askCtdbConfig(run, 'get', 'cluster', 'nodes list'))?.value || path;
+  const present = source === path ? (await readIfPresent(path))?.toString('latin1') : undefined;
+  let numbering = source === path && present === undefined ? [] : await listNodes(run, source);
+
+  if (source === path && numbering.length === 0) {
+    await plan.addFile(path, wanted, { show: String });
+    if (present === undefined) journal.nodes = wanted;
+    numbering = numberingIn(wanted);
+    // Nothing here can see the file of the other nodes. A key in etcd shows that their CTDB has started.
+    if (await hasKeys(membersOf(cluster).map(clientUrl), bundle))
+      warn(
+        `this node numbers the nodes ${describe(numbering)}, and the running ones may not`,
+        `if ctdb -X listnodes prints other numbers on one of them, copy its ${path} here before you start CTDB`,
+      );
+  } else if (present !== undefined) {
+    const text = updated(present, cluster, installed);
+    if (await plan.addFile(path, Buffer.from(text, 'latin1'), { show: String })) {
+      if (journal.nodes === present) journal.nodes = text;
+      numbering = numberingIn(text);
+      if (installed !== undefined)
+        plan.next.push('ctdb reloadnodes on one running node, once all nodes have joined');
+    }
+  }
+
+  if (describe(numbering) !== describe(numberingIn(wanted)))
+    warn(
+      `CTDB numbers the nodes ${describe(numbering)}, and the bundle ${describe(numberingIn(wanted))}`,
+      `keep ${quote(source)} the same on all nodes: append new nodes, correct changed addresses, and copy it to each new node before CTDB starts there`,
+    );
+  const own = canonicalAddress((await askCtdbConfig(run, 'get', 'cluster', 'node address'))?.value ?? '');
+  if (own !== undefined && own !== node.address && numbering.includes(node.address))
+    warn(
+      `ctdb.conf has node address = ${own}, and the list of nodes has this node as ${node.address}`,
+      'correct or remove that line',
+    );
+}

@@ -1,0 +1,70 @@
+/** Stops the node's etcd member for good. It stays a member in the eyes of the others, until the node is retired. */
+import { existsSync } from 'node:fs';
+import { chown, rename } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { CLIENT_PORT } from '../../bundle/cluster.ts';
+import { onPath, syncDirectory } from '../../bundle/system.ts';
+import { outputOf } from '../../ctdb/tool.ts';
+import { insisting } from '../../setup/ask-ctdb.ts';
+import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import { listMembers } from '../../setup/reach.ts';
+import { readUnit } from '../../setup/systemd.ts';
+import type { CommandContext } from '../context.ts';
+
+const COMMAND_TIMEOUT_MS = 10_000;
+
+const textOf = async (path: string): Promise<string> => (await readIfPresent(path))?.toString() ?? '';
+
+export async function planMember(plan: Plan, { run, clock }: CommandContext): Promise<void> {
+  const unit = await readUnit(run, SERVICE);
+  if (unit.isRunning || unit.isEnabled) {
+    await reportQuorum(plan);
+    plan.addCommand('systemctl', 'disable', '--now', SERVICE);
+  }
+  if (existsSync(STATE_DIRECTORY)) {
+    const aside = `${STATE_DIRECTORY}.${Math.floor(clock.wallNow() / 1_000)}`;
+    const move = async (): Promise<void> => {
+      await chown(STATE_DIRECTORY, 0, 0); // the next system user may get the number of the member's
+      await rename(STATE_DIRECTORY, aside);
+      await syncDirectory(dirname(aside));
+    };
+    plan.steps.push({
+      text: `move ${STATE_DIRECTORY} to ${aside}`,
+      apply: () => onPath(STATE_DIRECTORY, move),
+    });
+  }
+  // A user with another home is not the one that `join` made.
+  const entry = outputOf(await insisting(run)('getent', ['passwd', SERVICE], COMMAND_TIMEOUT_MS));
+  if (entry?.split(':')[5] === STATE_DIRECTORY) plan.addCommand('userdel', SERVICE);
+}
+
+/** Says what becomes of the other members without this one. */
+async function reportQuorum(plan: Plan): Promise<void> {
+  const own = /^ETCD_ADVERTISE_CLIENT_URLS=(.+)$/m.exec(await textOf(FILES.settings))?.[1];
+  const known = /ETCDCTL_ENDPOINTS='(.*?)'/.exec(await textOf(FILES.etcdctl))?.[1]?.split(',') ?? [];
+  const credentials = { ca: await textOf(FILES.ca), client: await textOf(FILES.client) };
+  // The others know best: the files here are as old as the last `join`, and a removed member is told nothing more.
+  const members = await listMembers(
+    known.filter((url) => url !== own),
+    credentials,
+  );
+  const voters = members?.filter((member) => !('isLearner' in member));
+  // A member has no client URL until it has run with a quorum.
+  const urls =
+    voters?.map(({ peerURLs = [] }) => peerURLs[0]?.replace(/\d+$/, String(CLIENT_PORT)) ?? '') ?? known;
+  if (own === undefined || !urls.includes(own)) return;
+  const answers = await Promise.all(
+    urls.filter((url) => url !== own).map((url) => listMembers([url], credentials)),
+  );
+  const remaining = answers.filter((answer) => answer !== undefined).length;
+  const needed = Math.floor(urls.length / 2) + 1;
+  const retire = 'give it to init as NAME=ADDRESS,retired, and run join on the other nodes';
+  if (remaining >= needed) plan.next.push(`unless all nodes leave, retire this one: ${retire}`);
+  else
+    plan.warnings.push({
+      id: 'leave-quorum',
+      message: `etcd has no quorum without this member, so no node can hold the lock: it needs ${needed} of ${urls.length} members, and ${remaining} of the others answer`,
+      remedy: `unless all nodes leave, start the other members, or retire this node first: ${retire}`,
+    });
+}

@@ -1,0 +1,32 @@
+/** Questions to CTDB before a node is changed. An answer that does not come is never taken for a no. */
+import type { RunCommand } from '../base/command.ts';
+import { SetupError } from '../base/errors.ts';
+import { isDown, noAnswerOf } from '../ctdb/daemon.ts';
+import { outputOf, runCtdb } from '../ctdb/tool.ts';
+
+/** Like `run`, but throws a `SetupError` for a program that hangs or is killed. */
+export const insisting =
+  (run: RunCommand): RunCommand =>
+  async (program, args, timeoutMs) => {
+    const outcome = await run(program, args, timeoutMs);
+    if (outcome.kind === 'exited' || outcome.kind === 'missing') return outcome;
+    // A script of `sh -c` is known by the name that follows it.
+    const words = [program, ...args];
+    const command = words.slice(words.includes('-c') ? words.indexOf('-c') + 2 : 0).join(' ');
+    const why =
+      outcome.kind === 'timeout'
+        ? `did not answer within ${timeoutMs / 1_000} s`
+        : outcome.kind === 'killed'
+          ? `was killed by ${outcome.signal}`
+          : `failed: ${outcome.reason}`;
+    throw new SetupError('setup-program', `${command} ${why}`, 'fix that and repeat the command');
+  };
+
+/** `lock` is empty for a ctdbd without a lock, and undefined for one that does not tell. */
+export type RunningLock = 'down' | { readonly lock: string | undefined };
+
+export async function readRunningLock(run: RunCommand): Promise<RunningLock> {
+  const outcome = await runCtdb(run, ['getreclock']);
+  const lock = outputOf(outcome);
+  return lock === undefined && isDown(noAnswerOf(outcome)) ? 'down' : { lock };
+}
