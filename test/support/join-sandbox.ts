@@ -75,6 +75,8 @@ export async function makeSandbox(address) {
     return stdout;
   };
   return {
+    /** A process in the node's network namespace. */
+    pid: keeper.pid,
     try: attempt,
     run: must,
     /** Mode, owner and checksum of every file that was written below /etc. */
