@@ -13,7 +13,9 @@ import { temporaryDirectory } from '../support/processes.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 import { waitFor } from '../support/wait.ts';
 
-const TTL_S = 9;
+// Ten holders and twelve members can keep a slow machine busy for longer than the default.
+const TTL_S = 120;
+const FAULT_S = 7;
 
 test('while holding, a fault of one member is silent and costs nothing', async (t) => {
   await using stack = new AsyncDisposableStack();
@@ -113,10 +115,12 @@ test('while holding, a fault of one member is silent and costs nothing', async (
     await waitFor('the fault is met', isMet);
     for (const other of others) await other.accept();
   }
-  await delay((TTL_S + 1) * 1_000); // only a lease that was renewed since lives for that long
+  await delay(FAULT_S * 1_000);
 
   for (const { fault, helper, name, key } of holders) {
     await t.test(fault, async () => {
+      const isRenewed = async () => (await cluster.leaseTtl(key.leaseHex)).ttl > TTL_S - FAULT_S;
+      await waitFor('a renewal after the fault', isRenewed, { everyMs: 200 });
       assert.equal(helper.endOfFileAtMs, undefined, helper.stderr);
       assert.equal(helper.stderr, '');
       const [now] = await cluster.keys(`/_locks/_ctdb/${name}/`);
