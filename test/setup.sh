@@ -18,7 +18,7 @@ if [ "$mode" = --demo ]; then
   programs=(python3=python3)
   optional=(strip=binutils ps=procps)
 else
-  programs=(python3=python3 ps=procps ip=iproute2 iptables=iptables openssl=openssl strace=strace shellcheck=shellcheck)
+  programs=(python3=python3 ps=procps ip=iproute2 iptables=iptables openssl=openssl strace=strace shellcheck=shellcheck setfacl=acl)
   optional=(strip=binutils faketime=faketime)
 fi
 
