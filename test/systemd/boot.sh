@@ -15,4 +15,4 @@ libraries=$tools/lib/$(uname -m)-linux-gnu
 export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
 exec "$libraries"/ld-linux-*.so.? --library-path "$libraries:$libraries/systemd" "$tools/bin/systemd-nspawn" \
   --boot --directory="$root" --machine="$name" --register=no --keep-unit --console=pipe --link-journal=no \
-  --resolv-conf=off --capability=CAP_IPC_LOCK --network-namespace-path="/run/netns/$name"
+  --resolv-conf=off --capability=CAP_IPC_LOCK,CAP_NET_ADMIN --network-namespace-path="/run/netns/$name"
