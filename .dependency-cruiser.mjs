@@ -7,11 +7,24 @@ export const ARROWS = {
   lock: ['cluster', 'config', 'base'],
   process: ['lock', 'base'],
   ctdb: ['cli', 'lock', 'process', 'config', 'base'],
+  fence: ['ctdb', 'process', 'lock', 'cluster', 'config', 'base'],
   cli: ['config', 'base'],
-  inspect: ['ctdb', 'process', 'lock', 'etcd', 'cluster', 'config', 'base'],
+  inspect: ['fence', 'ctdb', 'process', 'lock', 'etcd', 'cluster', 'config', 'base'],
   bundle: ['ctdb', 'config', 'base'],
   setup: ['bundle', 'cli', 'ctdb', 'etcd', 'config', 'base'],
-  commands: ['setup', 'bundle', 'inspect', 'cli', 'ctdb', 'lock', 'etcd', 'cluster', 'config', 'base'],
+  commands: [
+    'fence',
+    'setup',
+    'bundle',
+    'inspect',
+    'cli',
+    'ctdb',
+    'lock',
+    'etcd',
+    'cluster',
+    'config',
+    'base',
+  ],
 };
 
 const arrows = Object.entries(ARROWS).map(([folder, targets]) => ({

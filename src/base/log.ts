@@ -23,6 +23,8 @@ export interface Log {
   error(id: string, message: string): void;
   /** Something is wrong, but the helper goes on. */
   warning(id: string, message: string): void;
+  /** An administrator's command has changed something. */
+  notice(id: string, message: string): void;
   /** With -v: the lock was taken, released, or is held by another helper. */
   info(id: string, message: string): void;
   /** With -vv: members changed, watches were opened again. */
@@ -40,6 +42,7 @@ export interface Log {
 export const SILENT_LOG: Log = {
   error: () => undefined,
   warning: () => undefined,
+  notice: () => undefined,
   info: () => undefined,
   detail: () => undefined,
   attempt: () => undefined,

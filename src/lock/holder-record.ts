@@ -8,6 +8,8 @@ export interface HolderRecord {
   readonly pnn: number | undefined;
   /** The IP addresses of the host, by which the fence finds the holder's node. Only in the record of a CTDB leader. */
   readonly addresses?: readonly string[] | undefined;
+  /** The endpoints that the holder uses. It reads them once, so `join` must not remove the last of them. */
+  readonly hosts?: readonly string[] | undefined;
   readonly process: ProcessIdentity;
   /** When the lock was asked for: ISO 8601, UTC. */
   readonly since: string;
@@ -39,6 +41,7 @@ export function formatHolder(record: HolderRecord): string {
     boot_id: record.process.bootId,
     namespaces: record.process.namespaces,
     addresses: record.addresses?.join(' '),
+    hosts: record.hosts?.join(' '),
   });
 }
 
@@ -67,10 +70,12 @@ export function parseHolder(value: string): HolderRecord | null {
     return null;
   if (bootId === undefined || namespaces === undefined) return null;
   const addresses = text('addresses')?.split(' ');
+  const hosts = text('hosts')?.split(' ');
   const releasedBy = text('released_by');
   return {
     ...(releasedBy && { releasedBy }),
     ...(addresses && { addresses }),
+    ...(hosts && { hosts }),
     node: node ?? '',
     host: host ?? '',
     pnn: number('pnn'),

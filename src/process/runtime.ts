@@ -14,9 +14,13 @@ export function prepareRuntime(env: NodeJS.ProcessEnv): void {
   // When the runtime closes a socket it compares it with `process.stderr`, and creates that stream to do so. This would
   // make CTDB's log non-blocking for every process that shares it.
   Object.defineProperty(process, 'stderr', { value: undefined });
+  setProcessName();
+}
+
+/** Sets what `ps` and `pkill` show. The runtime calls its main thread `MainThread`. */
+export function setProcessName(name = 'ctdb_etcd_lock'): void {
   try {
-    // What `ps` and `pkill` show. The runtime calls its main thread `MainThread`.
-    writeFileSync('/proc/self/comm', 'ctdb_etcd_lock');
+    writeFileSync('/proc/self/comm', name);
   } catch {
     // Ignored: the name has no effect on the lock.
   }

@@ -70,6 +70,7 @@ export function makeStderrLog(verbosity: Verbosity, fd: number): Log {
     warning: (id, message) => {
       write(id, `Warning: ${message}`);
     },
+    notice: write,
     info: ending(at(1)),
     detail,
     attempt: (id, message) => {

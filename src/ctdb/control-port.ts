@@ -1,0 +1,75 @@
+/** The port to the local ctdbd, in our own types. `control.ts` implements it over the socket, and the fence's model in memory. */
+
+export interface DaemonNode {
+  readonly pnn: number;
+  readonly address: string;
+  /** CTDB has given the node up, or has not reached it yet. */
+  readonly isDisconnected: boolean;
+}
+
+export interface DaemonState {
+  readonly pnn: number;
+  /** All that are not deleted, this one included. */
+  readonly nodes: readonly DaemonNode[];
+  /** The nodes among which the last recovery of this node divided the records: those that were active, and lmasters. */
+  readonly vnnMap: readonly number[];
+  /** False from the start of ctdbd, a ban or a `ctdb stop` until a leader has recovered this node. */
+  readonly isRecovered: boolean;
+  /** An election or a ban sets the recovery mode, and only a leader clears it. */
+  readonly isRecovering: boolean;
+  /** All databases are locked, so no file can be opened. Known only while `isRecovered` is false. */
+  readonly isFrozen: boolean;
+  /** By `ctdb stop`. */
+  readonly isStopped: boolean;
+  readonly runState: 'starting' | 'running' | 'shutdown';
+  /** The whole length of the present ban; 0 without one. */
+  readonly banS: number;
+  readonly mayBan: boolean;
+  /** KeepaliveInterval × KeepaliveLimit: no node is given up sooner after its last packet. */
+  readonly deadMs: number;
+  /** Those that ctdbd manages, wherever they are now. */
+  readonly publicAddresses: readonly string[];
+}
+
+/** `stopped`: banned or stopped for some time to come. `waiting`: serves nothing yet, but the next recovery can change that. */
+export type Standing = 'stopped' | 'waiting' | 'serving';
+
+/** Messages among the fences, and from `handover` to them. Other releases read them too: add fields, change none. */
+export type Note =
+  /** A fence that misses nodes asks the others to pass its standing on to those. */
+  | {
+      readonly kind: 'standing';
+      readonly pnn: number;
+      readonly standing: Standing;
+      readonly for: readonly number[];
+    }
+  | Handover;
+
+export interface Handover {
+  readonly kind: 'handover';
+  readonly from: number;
+  readonly to: readonly number[];
+  /** The nodes whose leader role is off for `timeoutMs` at most. None when the handover is over. */
+  readonly off: readonly number[];
+  readonly timeoutMs: number;
+}
+
+/** What ctdbd delivers without being asked. */
+export interface DaemonListener {
+  /** The leader's broadcast of each second; undefined announces an election. CTDB before 4.16 has neither. */
+  onLeader(pnn: number | undefined): void;
+  onNote(note: Note): void;
+}
+
+/** No call has a timeout: silence is what the fence measures. */
+export interface Daemon {
+  readState(onState: (state: DaemonState) => void): void;
+  /** Calls back only if the other node's ctdbd has answered. */
+  ping(pnn: number, onAnswer: () => void): void;
+  send(to: number | 'all', note: Note): void;
+  /** Replaces a running ban, also a longer one. */
+  ban(pnn: number, seconds: number): void;
+  /** Keeps this node from running a recovery, as `ctdb reloadnodes` does. It can still take the lock. */
+  deferRecovery(seconds: number): void;
+  turnLeaderRoleOn(): void;
+}

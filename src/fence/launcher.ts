@@ -1,0 +1,86 @@
+/**
+ * Starts the fence, which is this program again. At the end of each recovery ctdbd runs a helper on every node, also on one
+ * that may not lead. So no node serves files without having come here. This is all that the helper loads of the fence.
+ */
+import { spawn } from 'node:child_process';
+import { isSea } from 'node:sea';
+import { errorText } from '../base/errors.ts';
+import type { Log } from '../base/log.ts';
+import type { Caller } from '../ctdb/caller.ts';
+
+/** The first argument of the fence. The arguments of the lock string follow. */
+const FENCE_OPTION = '--fence';
+
+/** The fence's name in `ps`, but only while it is connected to ctdbd and understands it. The commands look for it. */
+export const FENCE_TITLE = 'ctdb_etcd_fence';
+
+/**
+ * The shell starts the fence again until that exits with 0, which it does when ctdbd has exited.
+ *
+ * - flock(1) keeps it to one shell for each ctdbd, on a directory that only CTDB's user can open.
+ * - Status 2 is an older program that does not know the option, and 126 and 127 are none at all. They will not get better.
+ * - CTDB's log comes as descriptor 3, because the runtime would change the flags of descriptor 2 for all who share it.
+ */
+const SUPERVISOR_SCRIPT = `
+say() { echo "$1 [fence-failed]" >&3; }
+[ -d "/proc/$CTDBD" ] || exit
+command exec 4<"/proc/$CTDBD/fd" && flock -n -E 75 4
+case $? in
+  0) ;;
+  75) exit ;;
+  *) say "Cannot start the fence: flock failed on /proc/$CTDBD/fd; install util-linux, and look for SELinux denials"; exit ;;
+esac
+until "$@" 2>&3 3>&- 4<&-; do
+  status=$?
+  [ -d "/proc/$CTDBD" ] || exit
+  case $status in
+    2 | 126 | 127) say "Cannot start the fence: its program exits with $status; restart CTDB on this node"; exit ;;
+  esac
+  say "The fence has ended with status $status, and is started again"
+  sleep 0.5 3>&- 4<&- || exit
+done
+`;
+
+/** The arguments of the lock string, if a helper has started this process as the fence. One of 1.2.0 sets RECOVERD. */
+export function fenceArgsOf(
+  [first, ...rest]: readonly string[],
+  env: NodeJS.ProcessEnv,
+): string[] | undefined {
+  return first === FENCE_OPTION && (env['CTDBD'] ?? env['RECOVERD']) !== undefined ? rest : undefined;
+}
+
+/** Does nothing if a fence runs. Never throws. Call it before the answer to CTDB, because a holder must not fork. */
+export function startFence(
+  { ctdbdPid, env }: Pick<Caller, 'ctdbdPid' | 'env'>,
+  helperArgs: readonly string[],
+  log: Pick<Log, 'error'>,
+): void {
+  const program = [process.execPath, ...(isSea() ? [] : [...process.execArgv, ...process.argv.slice(1, 2)])];
+  const onError = (error: unknown): void => {
+    log.error(
+      'fence-failed',
+      `Cannot start the fence: ${errorText(error)}; check /bin/sh and the free memory`,
+    );
+  };
+  try {
+    spawn(
+      '/bin/sh',
+      ['-c', 'eval "$SCRIPT"', 'ctdb_etcd_lock-fence', ...program, FENCE_OPTION, ...helperArgs],
+      {
+        cwd: '/',
+        detached: true,
+        env: {
+          ...env,
+          UV_THREADPOOL_SIZE: undefined, // the helper's own; it would cost the fence a second start (packaging/build/boot.cjs)
+          SCRIPT: SUPERVISOR_SCRIPT, // not an argument: `ps` shows those
+          CTDBD: String(ctdbdPid),
+        },
+        stdio: ['ignore', 'ignore', 'ignore', 2],
+      },
+    )
+      .on('error', onError)
+      .unref();
+  } catch (error) {
+    onError(error);
+  }
+}

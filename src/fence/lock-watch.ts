@@ -1,0 +1,132 @@
+/** Reads the lock, and tells a holder that renews from the key of a dead one. It writes nothing to etcd. */
+import { type Clock, sleepUntil } from '../base/clock.ts';
+import type { KeyValue } from '../cluster/member.ts';
+import type { Members } from '../cluster/members.ts';
+import { type HolderRecord, parseHolder } from '../lock/holder-record.ts';
+import { ETCD_TIMEOUT_MS, RENEWAL_SHOWS_MS, STEP_MS } from './timing.ts';
+
+// The server rounds the time left down to whole seconds, so the lease may have up to this much more.
+const TTL_STEP_MS = 1_000;
+
+/** What etcd has shown of the lock. Instants are on the scale of `Clock.now()`. */
+export interface LockView {
+  readonly sentAtMs: number;
+  /** Undefined when the lock is free. */
+  readonly holder?: {
+    /** Null for another program than a helper. */
+    readonly record: HolderRecord | null;
+    /** It has taken or renewed the lock after this instant; undefined while that is not seen. */
+    readonly renewedAfterMs: number | undefined;
+    /** It has missed a renewal. */
+    readonly isIdle: boolean;
+  };
+}
+
+/** One reading of the lock. */
+export interface LockSample {
+  readonly sentAtMs: number;
+  readonly receivedAtMs: number;
+  /** Null when the lock is free. */
+  readonly holder: Pick<KeyValue, 'key' | 'value'> | null;
+  readonly remainingMs: number;
+  readonly raftTerm: bigint;
+}
+
+/**
+ * Finds renewals by comparing samples, and compares no clocks of different hosts. One sample does not show a renewal: a new
+ * raft leader restarts every lease, also that of a dead holder.
+ */
+export class RenewalDetector {
+  /** The sample that shows the earliest expiry of the lease since the last sign of life. */
+  #baseline: LockSample | undefined;
+  #lastSentAtMs: number | undefined;
+  #record: HolderRecord | null = null;
+  #renewedAfterMs: number | undefined;
+  /** Since when a renewal would have been seen. */
+  #idleSinceMs = 0;
+
+  add(sample: LockSample): LockView {
+    const { sentAtMs, holder } = sample;
+    const baseline = this.#baseline;
+    if (baseline === undefined || baseline.holder?.key !== holder?.key) {
+      this.#record = holder && parseHolder(holder.value);
+      this.#restart(sample, this.#lastSentAtMs);
+    } else if (sample.raftTerm !== baseline.raftTerm) this.#restart(sample, this.#renewedAfterMs);
+    else if (latestExpiryMs(sample) < latestExpiryMs(baseline)) this.#baseline = sample;
+    else if (sample.remainingMs > 0 && sentAtMs + sample.remainingMs > latestExpiryMs(baseline))
+      this.#restart(sample, baseline.sentAtMs);
+    this.#lastSentAtMs = sentAtMs;
+    if (holder === null) return { sentAtMs };
+    // Another program than a helper leads no CTDB.
+    const record = this.#record;
+    const isIdle = record === null || sentAtMs - this.#idleSinceMs >= record.refreshMs + RENEWAL_SHOWS_MS;
+    if (isIdle) this.#renewedAfterMs = undefined;
+    return { sentAtMs, holder: { record, renewedAfterMs: this.#renewedAfterMs, isIdle } };
+  }
+
+  #restart(sample: LockSample, renewedAfterMs: number | undefined): void {
+    this.#baseline = sample;
+    this.#idleSinceMs = sample.receivedAtMs;
+    this.#renewedAfterMs = renewedAfterMs;
+  }
+}
+
+// The last term allows for a clock of the raft leader that runs slower than ours.
+const latestExpiryMs = ({ receivedAtMs, remainingMs }: LockSample): number =>
+  receivedAtMs + remainingMs + TTL_STEP_MS + STEP_MS / 2;
+
+/** Where the lock is. */
+export interface LockSource {
+  readonly members: Members;
+  readonly directory: string;
+}
+
+/**
+ * Reads the lock again and again, until `signal` is aborted. A failure yields no view, so the last one grows old.
+ * @param connect called again after each failure, because `hosts` may have changed
+ */
+export async function watchLock(
+  connect: () => Promise<LockSource>,
+  clock: Clock,
+  signal: AbortSignal,
+  on: { readonly view: (view: LockView) => void; readonly failure: (error: unknown) => void },
+): Promise<void> {
+  const detector = new RenewalDetector();
+  let source: LockSource | undefined;
+  while (!signal.aborted) {
+    const startedAtMs = clock.now();
+    try {
+      source ??= await connect();
+      on.view(detector.add(await sampleLock(source, clock, signal)));
+    } catch (error) {
+      source = undefined;
+      on.failure(error);
+    }
+    await sleepUntil(clock, startedAtMs + STEP_MS, signal);
+  }
+}
+
+function sampleLock(
+  { members, directory }: LockSource,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<LockSample> {
+  return members.call(
+    async (member, call) => {
+      const sentAtMs = clock.now();
+      const { oldest, header } = await member.readOldest(directory, call);
+      const lease =
+        oldest === null ? { header, remainingMs: 0 } : await member.timeToLive(oldest.leaseId, call);
+      const { remainingMs } = lease;
+      return {
+        sentAtMs,
+        receivedAtMs: clock.now(),
+        holder: oldest,
+        remainingMs,
+        raftTerm: lease.header.raftTerm,
+      };
+    },
+    clock.now() + ETCD_TIMEOUT_MS,
+    signal,
+  );
+}

@@ -1,0 +1,85 @@
+/** What the fence does to this node. It touches only what belongs to one ctdbd, and needs no answer from it. */
+import { statSync } from 'node:fs';
+import type { RunCommand } from '../base/command.ts';
+import { errorText } from '../base/errors.ts';
+import { RECOVERD } from '../ctdb/caller.ts';
+import { listProcesses, openFilesOf, unlessGone } from '../process/process-table.ts';
+
+/** No method throws. */
+export interface Machine {
+  /** Kills the sessions of smbd. */
+  endSessions(): void;
+  removeAddresses(addresses: readonly string[]): void;
+  /** The pids of the helpers that CTDB's recovery daemon has started. Only the holder lives for more than seconds. */
+  helpers(): number[];
+  endHelper(pid: number): void;
+}
+
+// A session is `smbd`, or `smbd[CLIENT]` from Samba 4.18 on. The other children of the listener have names of their own.
+const SMBD = /^smbd(\[|$)/;
+
+// One process for all addresses, of which there can be hundreds.
+const REMOVE_SCRIPT = `printf 'address flush to %s\\n' "$@" | ip -force -batch -`;
+const REMOVE_TIMEOUT_MS = 10_000;
+
+/** The identities of CTDB's databases that a process has open. They are local files, so `stat` cannot hang. */
+function databasesOf(pid: number): string[] {
+  return openFilesOf(pid).flatMap(({ path, target }) => {
+    const file = /\.tdb\.\d+$/.test(target) ? unlessGone(() => statSync(path, { bigint: true })) : undefined;
+    return file === undefined ? [] : `${file.dev}:${file.ino}`;
+  });
+}
+
+/** The children of each listening smbd that shares a database with this ctdbd, which makes it a client of it. */
+function sessionsOf(ctdbdPid: number): number[] {
+  const all = new Map(
+    listProcesses().flatMap((one) => (SMBD.test(one.name) ? [[one.pid, one] as const] : [])),
+  );
+  const own = new Set(databasesOf(ctdbdPid));
+  const parents = new Set([...all.values()].map(({ parentPid }) => parentPid));
+  const clients = [...parents].filter(
+    (pid) => all.has(pid) && databasesOf(pid).some((file) => own.has(file)),
+  );
+  return [...all.values()].filter(({ parentPid }) => clients.includes(parentPid)).map(({ pid }) => pid);
+}
+
+/** @param onFailure gets what could not be done, with the reason and a remedy */
+export function makeMachine(ctdbdPid: number, run: RunCommand, onFailure: (what: string) => void): Machine {
+  const attempt = <T>(what: string, action: () => T): T | undefined => {
+    try {
+      return action();
+    } catch (error) {
+      onFailure(`Cannot ${what}: ${errorText(error)}; look for SELinux denials`);
+      return undefined;
+    }
+  };
+  const signal = (what: string, pid: number, name: NodeJS.Signals): void =>
+    void attempt(what, () => unlessGone(() => process.kill(pid, name), ['ESRCH']));
+  return {
+    endSessions() {
+      for (const pid of attempt("find smbd's sessions", () => sessionsOf(ctdbdPid)) ?? [])
+        signal("kill smbd's sessions", pid, 'SIGKILL');
+    },
+    removeAddresses(addresses) {
+      if (addresses.length === 0) return;
+      void run('sh', ['-c', REMOVE_SCRIPT, 'sh', ...addresses], REMOVE_TIMEOUT_MS).then((outcome) => {
+        if (outcome.kind === 'exited' && outcome.code === 0) return;
+        const why = outcome.kind === 'exited' ? outcome.stderr.trim() : `the program ip: ${outcome.kind}`;
+        onFailure(`Cannot remove the public addresses: ${why}; power this node off`);
+      });
+    },
+    helpers() {
+      const all = attempt('find the holder', listProcesses) ?? [];
+      const recoverd = all.find(({ name, parentPid }) => name === RECOVERD && parentPid === ctdbdPid);
+      return all
+        .filter(
+          ({ name, parentPid, state }) =>
+            name === 'ctdb_etcd_lock' && parentPid === recoverd?.pid && state !== 'Z',
+        )
+        .map(({ pid }) => pid);
+    },
+    endHelper(pid) {
+      signal('end the holder', pid, 'SIGTERM');
+    },
+  };
+}

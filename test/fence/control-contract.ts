@@ -1,0 +1,86 @@
+// What the fence relies on in ctdbd. test/ctdb/control.test.ts holds four releases of CTDB to it, and
+// test/conformance/fence.test.ts the fake ctdbd.
+import assert from 'node:assert/strict';
+import { ControlClient } from '../../src/ctdb/control.ts';
+import { waitFor } from '../support/wait.ts';
+
+export const PUBLIC_ADDRESSES = ['10.99.0.7', 'fd00:99::7'];
+
+/** A client that records what it hears. */
+export function connectTo(path) {
+  const heard = { leaders: [], notes: [], ends: [] };
+  const client = new ControlClient(path, (error) => heard.ends.push(error));
+  client.listen({ onLeader: (pnn) => heard.leaders.push(pnn), onNote: (note) => heard.notes.push(note) });
+  const state = () => new Promise((resolve) => client.readState(resolve));
+  const until = (what, isTrue) =>
+    waitFor(
+      what,
+      async () => {
+        assert.deepEqual(heard.ends, []);
+        const now = await state();
+        return isTrue(now) && now;
+      },
+      { withinMs: 60_000 },
+    );
+  return { client, heard, state, until, [Symbol.dispose]: () => client.close() };
+}
+
+/**
+ * @param bed node 0 of a healthy cluster, in which node 1 is connected and node 2 has never run: `socket`, `addresses`,
+ * `hasBroadcasts`, and what an administrator can do and see there
+ */
+export async function checkControlContract(bed) {
+  using own = connectTo(bed.socket);
+  const { client, heard, until } = own;
+
+  const first = await until(
+    'the node serves',
+    ({ runState, isRecovering, vnnMap }) => runState === 'running' && !isRecovering && vnnMap.length > 1,
+  );
+  assert.deepEqual(
+    {
+      ...first,
+      nodes: first.nodes.map(({ pnn, address, isDisconnected }) => [pnn, address, isDisconnected]),
+      publicAddresses: first.publicAddresses.toSorted(),
+    },
+    {
+      pnn: 0,
+      nodes: bed.addresses.map((address, pnn) => [pnn, address, pnn === 2]),
+      vnnMap: [0, 1],
+      publicAddresses: PUBLIC_ADDRESSES,
+      ...{ runState: 'running', isRecovered: true, isRecovering: false, isFrozen: false, isStopped: false },
+      ...{ banS: 0, mayBan: true, deadMs: 25_000 },
+    },
+  );
+
+  const answered = [];
+  for (const pnn of [2, 1]) client.ping(pnn, () => answered.push(pnn));
+  await until('node 1 has answered', () => answered.length > 0);
+  assert.deepEqual(answered, [1]);
+
+  const note = { kind: 'standing', pnn: 0, standing: 'serving', for: [2] };
+  client.send('all', note);
+  await until('the note has come back', () => heard.notes.length > 0);
+  assert.deepEqual(heard.notes, [note]);
+  if (bed.hasBroadcasts) await until('a leader broadcasts', () => [0, 1].includes(heard.leaders.at(-1)));
+
+  await bed.setTunable('KeepaliveLimit', 7);
+  await until('the keepalive has changed', ({ deadMs }) => deadMs === 35_000);
+
+  await bed.turnLeaderRoleOff();
+  client.turnLeaderRoleOn();
+  await waitFor('the leader role is on', bed.mayLead);
+
+  client.ban(0, 200);
+  const banned = await until('the node is frozen', ({ isFrozen }) => isFrozen);
+  assert.deepEqual([banned.banS, banned.isRecovered, banned.isRecovering], [200, false, true]);
+  client.ban(0, 100);
+  await until('the ban is replaced', ({ banS }) => banS === 100);
+  client.deferRecovery(7);
+  await waitFor('recoveries are deferred', () => bed.isRecoveryDeferred(7));
+
+  await bed.stop();
+  await until('the node is stopped', ({ isStopped }) => isStopped);
+  await bed.setTunable('EnableBans', 0);
+  await until('bans are off', ({ mayBan }) => !mayBan);
+}
