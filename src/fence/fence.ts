@@ -105,9 +105,10 @@ export class Fence implements DaemonListener {
     });
   }
 
-  #standing({ isRecovered, runState, isStopped, banS }: DaemonState): Standing {
-    if (isRecovered) return runState === 'running' ? 'serving' : 'waiting';
-    return isStopped || banS > BAN_S || (banS > 0 && this.#cause !== undefined) ? 'stopped' : 'waiting';
+  /** With a cause, the ban is ahead of the note in ctdbd's socket, also if the state does not show it yet. */
+  #standing({ isRecovered, runState, isStopped, banS, mayBan }: DaemonState): Standing {
+    if (isStopped || banS > BAN_S || (mayBan && this.#cause !== undefined)) return 'stopped';
+    return isRecovered && runState === 'running' ? 'serving' : 'waiting';
   }
 
   /** Undefined also with `fence = no`. */
@@ -155,8 +156,9 @@ export class Fence implements DaemonListener {
         this.#isEnabled = isEnabled;
         if (isFirst) this.#stop(facts);
       });
-    if (verdict !== 'fence-ctdbd') this.#hasRemovedAddresses = false;
     this.#stop(facts);
+    if (silentMs < limits.marginMs / 2) this.#hasRemovedAddresses = false;
+    else if (state !== undefined) this.#stopWithoutCtdbd(state);
     if (verdict === 'no-holder' && state !== undefined) this.#deferRecovery(state);
   }
 
@@ -174,11 +176,6 @@ export class Fence implements DaemonListener {
       machine.endSessions();
       this.#wasFrozen = state?.isFrozen === true;
     }
-    if (cause === 'fence-ctdbd' && state !== undefined && !this.#hasRemovedAddresses) {
-      this.#hasRemovedAddresses = true;
-      machine.removeAddresses(state.publicAddresses);
-      this.#ban(state); // ctdbd finds it when it wakes
-    }
     if (!isFirst) return;
     this.#ask();
     const lost = facts?.peers.filter((peer) => isLost(peer, facts.limits)).map(({ pnn }) => pnn) ?? [];
@@ -193,6 +190,14 @@ export class Fence implements DaemonListener {
         'fence-failed',
         'Cannot ban this node, so only its sessions are killed: EnableBans is 0; stop CTDB here, and set EnableBans=1',
       );
+  }
+
+  /** A ctdbd that hangs drops no addresses. It finds the ban when it wakes. */
+  #stopWithoutCtdbd(state: DaemonState): void {
+    if (this.#cause === undefined || this.#hasRemovedAddresses) return;
+    this.#hasRemovedAddresses = true;
+    this.#tools.machine.removeAddresses(state.publicAddresses);
+    this.#ban(state);
   }
 
   #ban({ pnn, banS, mayBan, isFrozen, isStopped }: DaemonState): void {

@@ -158,7 +158,7 @@ while :; do
     read -r line || finish
     [[ $line == end ]] && said=end || limit=$line
   done
-  [[ $limit == +* ]] && limit=$((up $limit))
+  [[ $limit == +* ]] && limit=$((up + limit))
   left=$((limit - up))
   ((left > 0)) || break
   slice=$((left < 1000 ? left : 1000))
