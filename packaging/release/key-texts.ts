@@ -83,7 +83,7 @@ export const KEY_TEXTS: Readonly<Record<KeyName, KeyText>> = {
   },
   fence: {
     meaning:
-      'Stop this node from serving files when other nodes may have recovered without it. Turn it off only if the storage or a cluster manager fences nodes',
+      'Stop this node from serving files when it is cut off. Turn it off only if the storage or a cluster manager fences nodes. A change needs no restart',
     type: 'yes or no',
     example: 'no',
   },
