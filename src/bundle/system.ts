@@ -1,6 +1,6 @@
 /** How `init`, `join` and `leave` change the machine. Every failure is a `SetupError`. */
 import { existsSync } from 'node:fs';
-import { chmod, link, mkdir, open, rename, rm } from 'node:fs/promises';
+import { chmod, mkdir, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { RunCommand } from '../base/command.ts';
 import { errorText, SetupError, systemReason } from '../base/errors.ts';
@@ -62,8 +62,6 @@ export interface WriteOptions {
   /** Gets the new file while it is still empty, and has another name. */
   readonly prepare?: (temporary: string) => Promise<unknown>;
   readonly owner?: { readonly uid: number; readonly gid: number };
-  /** Fail if the file exists. */
-  readonly exclusive?: boolean;
 }
 
 /** Writes a file so that a crash leaves either the old content or the new. */
@@ -83,7 +81,7 @@ export function writeAtomically(
       await options.prepare?.(temporary);
       await file.writeFile(content);
       await file.sync();
-      await (options.exclusive === true ? link : rename)(temporary, path);
+      await rename(temporary, path);
     } finally {
       await file.close();
       await rm(temporary, { force: true });

@@ -151,11 +151,12 @@ export const COMMANDS = {
     examples: ['release', 'release --force'],
   },
   init: {
-    summary: 'make the certificates and settings for a new cluster',
+    summary: 'make the certificates and settings for the nodes of a cluster',
     description: `Writes a CA and one private bundle for each node into DIR, for the command join. A NODE is NAME=ADDRESS,
       with the private IPv4 or IPv6 address of a machine that runs CTDB and an etcd member. Append ,ctdb-only or
       ,etcd-only if it runs only one of them. Run again on the same DIR, init renews the certificates, and keeps the CA,
-      the cluster ID and every argument that is left out. Needs openssl.`,
+      the cluster ID and every argument that is left out. A changed list is the cluster as it should be: append new
+      nodes, and add ,retired to one that goes. One etcd member can change in each run. Needs openssl.`,
     failure: 'Cannot make the bundles',
     options: {
       out: { value: path('DIR'), required: true, help: 'write into DIR, and nowhere else' },
@@ -173,6 +174,7 @@ export const COMMANDS = {
     examples: [
       'init --name FILES --out files a=10.0.0.1 b=10.0.0.2 c=10.0.0.3',
       'init --out files     # renew the certificates',
+      'init --out files a=10.0.0.1,retired b=10.0.0.2 c=10.0.0.3',
     ],
   },
   join: {

@@ -1,11 +1,21 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
-import { readBundle } from '../../src/bundle/format.ts';
+import { numberedNodesOf } from '../../src/bundle/cluster.ts';
+import { readBundle, readCluster } from '../../src/bundle/format.ts';
 import { runAdmin } from '../support/admin-command.ts';
-import { temporaryDirectory } from '../support/processes.ts';
+import { helperProgram } from '../support/mutex-parent.ts';
+import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 
 const NODES = ['fs1=10.0.0.1', 'fs2=10.0.0.2', 'vote=10.0.0.3,etcd-only', 'fs4=10.0.0.4,ctdb-only'];
 
@@ -24,8 +34,9 @@ async function assertRefused(id, ...args) {
 
 before(async () => {
   out = join(await temporaryDirectory('init'), "Ann's $files");
-  const { status, stderr } = await init(out, '--name', 'files', '--profile', 'fast', ...NODES);
+  const { status, stdout, stderr } = await init(out, '--name', 'files', '--profile', 'fast', ...NODES);
   assert.deepEqual([status, stderr], [0, '']);
+  assert.match(stdout, /2379[^]*2380[^]*4379/);
 });
 
 test("every file is private, and no bundle has the CA's key", () => {
@@ -40,6 +51,8 @@ test("every file is private, and no bundle has the CA's key", () => {
 test('only members get a server certificate, which is valid on a node whose clock is hours behind', async () => {
   const certificate = new X509Certificate((await bundleOf('vote')).member);
   assert.equal(certificate.subjectAltName, 'IP Address:10.0.0.3');
+  // serverAuth and clientAuth: a member is also a client of its peers.
+  assert.deepEqual(certificate.keyUsage, ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']);
   assert.ok(Date.parse(certificate.validFrom) < Date.now() - 14 * 3_600_000);
   assert.doesNotMatch(readFileSync(join(out, 'fs4.bundle'), 'utf8'), /"member"/);
 });
@@ -57,12 +70,15 @@ test('one member may get a new address, and the cluster ID stays; other changes 
   await assertRefused('init-changed', '--name', 'OTHER');
   await assertRefused('init-changed', 'fs0=10.0.0.5,ctdb-only', ...NODES);
   await assertRefused('init-changed', ...NODES.slice(0, -1));
-  await assertRefused('init-changed', ...NODES, 'fs5=10.0.0.5');
+  await assertRefused('init-changed', ...NODES, 'fs5=10.0.0.5', 'fs6=10.0.0.6');
+  await assertRefused('init-changed', ...NODES.with(0, 'fs1=10.0.0.1,retired'), 'fs5=10.0.0.5');
+  await assertRefused('init-changed', ...NODES.with(0, 'fs1=10.0.0.11,retired'));
+  await assertRefused('init-changed', ...NODES.with(0, 'fs1=10.0.0.1,ctdb-only'));
   await assertRefused('init-changed', 'fs1=10.0.0.2', 'fs2=10.0.0.1', ...NODES.slice(2));
   const old = await bundleOf('fs1');
   assert.match(
     (await init(out, ...NODES.with(0, 'fs1=10.0.0.11'))).stdout,
-    /--replace[^]*new directory[^]*nodes file/,
+    /--replace[^]*nodes file[^]*new directory/,
   );
   const { cluster, node } = await bundleOf('fs1');
   assert.deepEqual([cluster.id, node.address], [old.cluster.id, '10.0.0.11']);
@@ -96,7 +112,7 @@ test("another cluster's CA is refused", async () => {
   assert.match((await init(`${out}.3`)).stderr, /\[init-ca\]/);
 });
 
-test('a bundle survives other line endings and encodings, and no damage', async () => {
+test('a bundle survives other line endings, encodings and orders of keys, and no damage', async () => {
   const text = readFileSync(join(out, 'fs1.bundle'), 'utf8');
   const read = (content) => {
     writeFileSync(`${out}.copy`, content);
@@ -107,6 +123,95 @@ test('a bundle survives other line endings and encodings, and no damage', async 
       await read(Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, encoding)),
       await bundleOf('fs1'),
     );
+  const sorted = Object.fromEntries(Object.entries(JSON.parse(text)).sort());
+  assert.deepEqual(await read(JSON.stringify(sorted)), await bundleOf('fs1'));
+  await assert.rejects(read(JSON.stringify({ ...sorted, more: 'x' })), { id: 'setup-damaged' });
+  await assert.rejects(read('{"format": "ctdb_etcd_lock 3"}'), { id: 'setup-format', remedy: /upgrade/ });
   for (const damaged of ['', 'null', text.slice(0, -200), text.replace('10.0.0.2', '10.0.0.9')])
     await assert.rejects(read(damaged), { id: 'setup-damaged' });
+});
+
+test('a bundle can come through a pipe', async () => {
+  for (const command of [
+    'cat "$1" | "$0" join --dry-run /dev/stdin',
+    'mkfifo "$1.pipe"; cat "$1" >"$1.pipe" & "$0" join --dry-run "$1.pipe"; rm "$1.pipe"',
+  ]) {
+    const { stderr } = await run('bash', ['-c', command, helperProgram(), join(out, 'fs2.bundle')]);
+    assert.match(stderr, /bundle of fs2.*\[join-address\]/);
+  }
+});
+
+test('the advice for a lost description restores it, readable only by its owner', async () => {
+  const path = join(out, 'cluster.json');
+  renameSync(path, `${out}.aside`);
+  const [command] = /install .*(?= \[)/.exec((await init(out)).stderr);
+  await runChecked('bash', ['-c', command.replace('NODE', 'fs2')], { cwd: out });
+  assert.equal(statSync(path).mode & 0o777, 0o600);
+  assert.equal((await init(out)).status, 0);
+});
+
+test('members come and go one a step; a retired node keeps its number, and loses its bundle', async () => {
+  const directory = `${out}.life`;
+  const list = ['a=10.0.0.1', 'vote=10.0.0.2,etcd-only', 'c=10.0.0.3', 'd=10.0.0.4,ctdb-only'];
+  const step = async (...args) => {
+    const { status, stdout, stderr } = await init(directory, ...args);
+    assert.equal(status, 0, stderr);
+    const path = join(directory, 'cluster.json');
+    const { format } = JSON.parse(readFileSync(path, 'utf8'));
+    return { ...(await readCluster(path)), format, stdout, isWeak: stderr.includes('[init-quorum]') };
+  };
+  const first = await step('--name', 'FILES', ...list);
+  assert.deepEqual([first.format, first.isProfileGiven, first.isWeak], ['ctdb_etcd_lock 1', false, false]);
+  const tuned = await step('--profile', 'default');
+  assert.deepEqual([tuned.format, tuned.isProfileGiven], ['ctdb_etcd_lock 1', true]);
+
+  list[3] = 'd=10.0.0.4';
+  const grown = await step(...list);
+  assert.deepEqual([grown.format, grown.isProfileGiven, grown.isWeak], ['ctdb_etcd_lock 2', true, true]);
+  assert.match(grown.stdout, /one member a step/);
+  list[1] = 'vote=10.0.0.2,retired';
+  assert.equal((await step(...list)).isWeak, false);
+  const last = await step(...list.with(0, 'a=10.0.0.1,retired'));
+  assert.equal(last.id, first.id);
+  assert.deepEqual(
+    numberedNodesOf(last).map(({ name, isRetired }) => `${name} ${isRetired}`),
+    ['a true', 'c false', 'd false'],
+  );
+  assert.deepEqual(readdirSync(directory), ['c.bundle', 'ca-key.pem', 'cluster.json', 'd.bundle']);
+  assert.match((await init(directory, ...list)).stderr, /\[init-changed\]/);
+});
+
+/** Runs `init`, and a shell command after each of its calls of `openssl ca`. */
+function initWithHook(directory, hook) {
+  const bin = `${directory}.bin`;
+  mkdirSync(bin);
+  const script = `#!/bin/sh\nPATH=\${PATH#*:}\nopenssl "$@" || exit\nif [ $1 = ca ]; then ${hook}; fi\n`;
+  writeFileSync(join(bin, 'openssl'), script, { mode: 0o755 });
+  const env = { PATH: `${bin}:${process.env.PATH}`, PROGRAM: helperProgram(), OUT: directory };
+  return run('sh', ['-c', 'INIT=$$ exec "$PROGRAM" init --name FILES --out "$OUT" a=10.0.0.1'], { env });
+}
+
+test("a killed run leaves no copy of the CA's key, and the next one removes what it left", async () => {
+  const directory = `${out}.killed`;
+  await initWithHook(directory, '[ ! -e "$OUT/ca-key.pem" ] || kill -KILL $INIT');
+  assert.ok(readdirSync(directory).some((name) => name.startsWith('.')));
+  const [, keyLine] = /PRIVATE KEY-----\n.*\n(.*)/.exec(readFileSync(join(directory, 'ca-key.pem'), 'utf8'));
+  assert.equal((await run('grep', ['-rlFe', keyLine, directory])).stdout, `${directory}/ca-key.pem\n`);
+  assert.equal((await init(directory)).status, 0);
+  assert.deepEqual(readdirSync(directory), ['a.bundle', 'ca-key.pem', 'cluster.json']);
+});
+
+test('a second run at the same time is refused', async () => {
+  const directory = `${out}.twice`;
+  const second =
+    '[ -e "$OUT.log" ] || "$PROGRAM" init --name FILES --out "$OUT" a=10.0.0.1 >"$OUT.log" 2>&1 || true';
+  assert.equal((await initWithHook(directory, second)).status, 0);
+  assert.match(readFileSync(`${directory}.log`, 'utf8'), /\[init-busy\]/);
+  assert.equal((await init(directory)).status, 0);
+});
+
+test('a CA from a clock that was ahead is not kept', async () => {
+  const words = ['init', '--name', 'FILES', '--out', `${out}.ahead`, ...NODES];
+  await runChecked('faketime', ['--exclude-monotonic', '1 year', helperProgram(), ...words]);
+  assert.match((await init(`${out}.ahead`)).stderr, /new directory.*\[init-ca\]/);
 });

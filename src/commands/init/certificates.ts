@@ -1,6 +1,6 @@
 /** Issues certificates with openssl(1). */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import { MEMBER_CN, type Node } from '../../bundle/cluster.ts';
@@ -60,7 +60,6 @@ default_ca = issuer
 database = index
 serial = serial
 new_certs_dir = .
-private_key = ca-key.pem
 default_md = sha256
 default_startdate = ${new Date(nowMs - BACKDATE_MS).toISOString().replace(/[-:T]|\.\d+/g, '')}
 default_days = ${days}
@@ -76,17 +75,25 @@ ${extensions.join('\n')}
 export interface Issuer {
   readonly run: RunCommand;
   readonly nowMs: number;
-  /** Where temporary files go. They hold private keys. */
+  /** Where temporary files go. They hold the new key, which nothing uses until they are gone. */
   readonly directory: string;
-  /** Without it, the certificate is self-signed. */
-  readonly ca?: KeyPair;
+  /** The file with the CA's certificate and key. Without it, the certificate is self-signed. */
+  readonly caFile?: string;
+}
+
+const WORK_PREFIX = '.openssl-';
+
+/** Removes the temporary files of a killed run. Those of release 1.2 have a copy of the CA's key. */
+export async function removeLeftovers(directory: string): Promise<void> {
+  for (const name of await readdir(directory))
+    if (name.startsWith(WORK_PREFIX)) await rm(join(directory, name), { recursive: true });
 }
 
 /** Makes a key and its certificate. It uses `openssl ca`, because `openssl x509` cannot backdate before OpenSSL 3.4. */
-export async function issue(request: Request, { run, nowMs, directory, ca }: Issuer): Promise<KeyPair> {
+export async function issue(request: Request, { run, nowMs, directory, caFile }: Issuer): Promise<KeyPair> {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
-  const work = await mkdtemp(resolve(directory, '.openssl-'));
+  const work = await mkdtemp(resolve(directory, WORK_PREFIX));
   const runThere: RunCommand = (program, args, timeoutMs) =>
     run('sh', ['-c', 'cd "$0" && OPENSSL_CONF=openssl.cnf exec "$@"', work, program, ...args], timeoutMs);
   try {
@@ -95,13 +102,14 @@ export async function issue(request: Request, { run, nowMs, directory, ca }: Iss
       index: '',
       serial: `${randomBytes(16).toString('hex')}\n`,
       'key.pem': key,
-      'ca-key.pem': ca?.key ?? key,
-      'ca.pem': ca?.certificate ?? '',
     };
     for (const [name, text] of Object.entries(files))
       await writeFile(join(work, name), text, { mode: 0o600 });
     await mustRun(runThere, 'openssl', 'req', '-new', '-key', 'key.pem', '-out', 'request.pem');
-    const signer = ca === undefined ? ['-selfsign'] : ['-cert', 'ca.pem'];
+    const signer =
+      caFile === undefined
+        ? ['-selfsign', '-keyfile', 'key.pem']
+        : ['-cert', resolve(caFile), '-keyfile', resolve(caFile)];
     const pem = await mustRun(
       runThere,
       'openssl',

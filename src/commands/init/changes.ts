@@ -1,45 +1,100 @@
-/** What a later run of `init` may change about a cluster. */
+/** What a later run of `init` may change about a cluster, and what the administrator has to do then. */
 import { SetupError } from '../../base/errors.ts';
-import { type Cluster, membersOf, type Node, nodeText } from '../../bundle/cluster.ts';
+import { type Cluster, membersOf, type Node, nodeText, numberedNodesOf } from '../../bundle/cluster.ts';
+import { PROGRAM } from '../../cli/table.ts';
 
 type Outline = Pick<Cluster, 'name' | 'nodes'>;
 
-const memberNames = (cluster: Outline): string =>
-  membersOf(cluster)
-    .map(({ name }) => name)
-    .sort()
-    .join();
-const ctdbNames = ({ nodes }: Outline): string[] =>
-  nodes.filter(({ runsCtdb }) => runsCtdb).map(({ name }) => name);
+const namesOf = (nodes: readonly Node[]): string[] => nodes.map(({ name }) => name);
+const nodeIn = ({ nodes }: Pick<Cluster, 'nodes'>, { name }: Node): Node | undefined =>
+  nodes.find((node) => node.name === name);
 
-/** The nodes that have a new address. */
-export const movedNodes = (before: Outline, after: Outline): Node[] =>
-  after.nodes.filter((node) =>
-    before.nodes.some((old) => old.name === node.name && old.address !== node.address),
-  );
+const movedNodes = (before: Outline, after: Outline): Node[] =>
+  after.nodes.filter((node) => (nodeIn(before, node) ?? node).address !== node.address);
+
+/** The nodes whose member is added, removed or moved. */
+const changedMembers = (before: Outline, after: Outline): Node[] =>
+  after.nodes.filter((node) => {
+    const old = nodeIn(before, node);
+    return node.runsEtcd ? old?.runsEtcd !== true || old.address !== node.address : old?.runsEtcd === true;
+  });
+
+/** `,retired` is enough for any node: whether it has a number in CTDB is known from the earlier run. */
+export const withEarlierNumbers = (nodes: readonly Node[], before: Outline): Node[] =>
+  nodes.map((node) => (node.isRetired ? { ...node, hasPnn: (nodeIn(before, node) ?? node).hasPnn } : node));
 
 function forbiddenChange(before: Outline, after: Outline): string | undefined {
   if (after.name !== before.name) return `the cluster's name is ${before.name}`;
-  if (memberNames(after) !== memberNames(before)) return 'etcd members cannot be added or left out';
-  if (ctdbNames(before).some((name, pnn) => ctdbNames(after)[pnn] !== name))
-    return 'CTDB numbers its nodes by their order, so none can move or be left out';
+  for (const old of before.nodes) {
+    const node = nodeIn(after, old);
+    if (node === undefined)
+      return `${old.name} is missing: a node that goes stays in the list, with ,retired`;
+    if (old.isRetired && !node.isRetired)
+      return `${old.name} is retired for good: add it with another name and address`;
+    if (node.isRetired && node.address !== old.address)
+      return `${old.name} has to be retired with its address ${old.address}`;
+    if (old.runsEtcd && !node.runsEtcd && !node.isRetired)
+      return `${old.name} can lose its member only by being retired`;
+  }
+  const numbered = namesOf(numberedNodesOf(after));
+  if (numberedNodesOf(before).some(({ name }, pnn) => numbered[pnn] !== name))
+    return 'CTDB numbers its nodes by their order, so none can move, and new ones come last';
+  const changed = namesOf(changedMembers(before, after));
+  if (changed.length > 1)
+    return `etcd changes one member a step, and this list changes ${changed.join(' and ')}: run init and join for each`;
   return movedNodes(before, after).length > 1 ? 'only one address can change at a time' : undefined;
 }
 
 /** @throws {SetupError} */
 export function checkChange(before: Outline, after: Outline): void {
   const message = forbiddenChange(before, after);
-  const remedy = `repeat the list ${before.nodes.map(nodeText).join(' ')}, with new ctdb-only nodes last, or use a new directory`;
+  const remedy = `start from the list ${before.nodes.map(nodeText).join(' ')}, or use a new directory for a new cluster`;
   if (message !== undefined) throw new SetupError('init-changed', message, remedy);
 }
 
-/** What the administrator has to do about a new address. */
-export const stepsAfterMove = ({ name, runsCtdb, runsEtcd }: Node): string[] => [
-  ...(runsEtcd
-    ? [
-        `${name} has a new address: join it first, with --replace`,
-        'if the cluster has never run, these bundles cannot start it: run init with a new directory',
-      ]
-    : []),
-  ...(runsCtdb ? [`with CTDB stopped everywhere, correct the address of ${name} in each nodes file`] : []),
-];
+function stepsFor(node: Node, old: Node | undefined): string[] {
+  const { name } = node;
+  if (node.isRetired)
+    return old === undefined || old.isRetired
+      ? []
+      : [
+          ...(old.runsCtdb
+            ? [`if ${name} still runs, first stop CTDB there: systemctl disable --now ctdb`]
+            : []),
+          `run join on all remaining nodes${old.runsEtcd ? `: the first removes the member of ${name}` : ''}`,
+          `then run ${PROGRAM} leave on ${name}, or erase its disk: its certificates stay valid`,
+        ];
+  if (old !== undefined && old.address !== node.address)
+    return [
+      ...(node.runsEtcd ? [`${name} has a new address: join it first, with --replace`] : []),
+      ...(node.runsCtdb
+        ? [`with CTDB stopped everywhere, correct the address of ${name} in each nodes file`]
+        : []),
+    ];
+  if (!node.runsEtcd || old?.runsEtcd === true) return [];
+  return [
+    `${name} is a new member: join it first, then the other nodes`,
+    `the holder of the lock uses the new member only after ${PROGRAM} handover`,
+  ];
+}
+
+/** What the administrator has to do about the changes, in this order. */
+export function stepsAfter(before: Outline, after: Outline): string[] {
+  const steps = after.nodes.flatMap((node) => stepsFor(node, nodeIn(before, node)));
+  if (changedMembers(before, after).length === 0) return steps;
+  return [
+    ...steps,
+    'one member a step: finish this on all nodes before you change the list again',
+    'if the cluster has never run, these bundles cannot start it: run init with a new directory',
+  ];
+}
+
+/** What is weak about the number of members. */
+export function quorumWeakness(cluster: Outline): string | undefined {
+  const count = membersOf(cluster).length;
+  if (count === 1) return 'with one etcd member, its loss stops the lock';
+  if (count === 2) return 'with an even number of etcd members, 2, the loss of either stops the lock';
+  if (count % 2 === 0)
+    return `an even number of etcd members, ${count}, survives no more failures than ${count - 1}`;
+  return undefined;
+}

@@ -1,25 +1,28 @@
 /** `init`: makes a CA and a bundle for each node. It writes only into its directory, and contacts no machine. */
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
-import { mkdir, readdir } from 'node:fs/promises';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { readdir, rm, stat } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { errorText, SetupError } from '../../base/errors.ts';
+import { errorText, SetupError, systemReason } from '../../base/errors.ts';
 import { clusterIdText } from '../../base/ids.ts';
 import { quote } from '../../base/quote.ts';
 import { readFileInTime } from '../../base/read-file.ts';
 import {
   bootstrapIdOf,
+  CLIENT_PORT,
   type Cluster,
-  membersOf,
   parseName,
   parseNodes,
   parseProfile,
+  PEER_PORT,
 } from '../../bundle/cluster.ts';
 import { expiryOf, formatBundle, formatCluster, readCluster } from '../../bundle/format.ts';
-import { onPath, writeAtomically } from '../../bundle/system.ts';
+import { makeDirectory, onPath, writeAtomically } from '../../bundle/system.ts';
 import { formatFields } from '../../cli/output.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
-import { type CommandContext, type CommandStatus } from '../context.ts';
-import { diagnosticLine } from '../../base/diagnostic.ts';
+import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import {
   CA_REQUEST,
   clientRequest,
@@ -27,25 +30,33 @@ import {
   type Issuer,
   type KeyPair,
   memberRequest,
+  removeLeftovers,
 } from './certificates.ts';
-import { checkChange, movedNodes, stepsAfterMove } from './changes.ts';
+import { checkChange, quorumWeakness, stepsAfter, withEarlierNumbers } from './changes.ts';
 
 /** The CA's key and certificate are one file, so that an interruption cannot leave one without the other. */
 const CA_FILE = 'ca-key.pem';
 const CLUSTER_FILE = 'cluster.json';
 const LARGEST_CA_BYTES = 65_536;
+const CTDB_PORT = 4379;
 
 export async function run(args: Args<'init'>, context: CommandContext): Promise<CommandStatus> {
   const directory = args.options.out;
-  const earlier = await readEarlierRun(directory, context.clock.wallNow());
+  const nowMs = context.clock.wallNow();
+  // Bad arguments create no directory.
+  clusterOf(args, (await readEarlierRun(directory, nowMs)).cluster);
+  await makeDirectory(directory, 0o700);
+  using _lock = await lockDirectory(directory);
+
+  const earlier = await readEarlierRun(directory, nowMs);
   const cluster = clusterOf(args, earlier.cluster);
-  const issuer = { run: context.run, nowMs: context.clock.wallNow(), directory };
+  const issuer = { run: context.run, nowMs, directory };
   const written = await onPath(directory, async () => {
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await removeLeftovers(directory);
     const ca = earlier.ca ?? (await createCa(issuer));
-    const signed = { ...cluster, caFingerprint: new X509Certificate(ca.certificate).fingerprint256 };
+    const signed = { ...cluster, caFingerprint: new X509Certificate(ca).fingerprint256 };
     await writeAtomically(join(directory, CLUSTER_FILE), formatCluster(signed), { mode: 0o600 });
-    return writeBundles(signed, { ...issuer, ca });
+    return writeBundles(signed, ca, { ...issuer, caFile: join(directory, CA_FILE) });
   });
   context.out.write(
     formatFields([
@@ -55,34 +66,50 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
       ],
       [earlier.ca === undefined ? 'Wrote' : 'Kept', `${join(directory, CA_FILE)}: the CA; no node needs it`],
       ...written.map((line) => ['Wrote', line] as const),
-      ['Keep', `${directory} in a safe place, to renew certificates and to replace a node`],
+      ['Keep', `${directory} in a safe place, to renew certificates and to change the nodes`],
+      [
+        'Open',
+        `TCP port ${CLIENT_PORT} from all nodes to the etcd members, ${PEER_PORT} between the members, ${CTDB_PORT} between the CTDB nodes`,
+      ],
       ['Next', `copy each bundle to its node, and run there: ${PROGRAM} join NODE.bundle`],
-      ...movedNodes(earlier.cluster ?? cluster, cluster)
-        .flatMap(stepsAfterMove)
-        .map((step) => ['Note', step] as const),
+      ...stepsAfter(earlier.cluster ?? cluster, cluster).map((step) => ['Note', step] as const),
     ]),
   );
-  if (membersOf(cluster).length < 3) {
-    const message = 'with fewer than three etcd members, the loss of one stops the lock';
-    const remedy = 'add NAME=ADDRESS,etcd-only for a machine that only votes, and use a new directory';
-    context.err.write(`Warning: ${diagnosticLine({ id: 'init-quorum', message, remedy })}\n`);
-  }
+  const message = quorumWeakness(cluster);
+  const remedy = 'aim for three or five; NAME=ADDRESS,etcd-only is a machine that only votes';
+  if (message !== undefined) warnOn(context)({ id: 'init-quorum', message, remedy });
   return 0;
+}
+
+/**
+ * Keeps a second `init` on this machine out of the directory. The lock is an abstract socket: it ends with the process,
+ * and needs nothing of the file system.
+ */
+async function lockDirectory(directory: string): Promise<Disposable> {
+  const { dev, ino } = await onPath(directory, () => stat(directory, { bigint: true }));
+  const server = createServer((socket) => socket.destroy()).listen(`\0${PROGRAM} init ${dev} ${ino}`);
+  await once(server, 'listening').catch((error: unknown) => {
+    const { code } = systemReason(error);
+    const message = code === 'EADDRINUSE' ? 'another init is writing into' : `cannot lock (${code})`;
+    throw new SetupError('init-busy', `${message} ${quote(directory)}`, 'repeat the command');
+  });
+  return { [Symbol.dispose]: () => server.close() };
 }
 
 async function readEarlierRun(
   directory: string,
   nowMs: number,
-): Promise<{ ca?: KeyPair; cluster?: Cluster | undefined }> {
-  // If the directory is unusable rather than missing, the first write says why.
-  const names = await readdir(directory).catch((): string[] => []);
+): Promise<{ ca?: string; cluster?: Cluster | undefined }> {
+  const names = existsSync(directory) ? await onPath(directory, () => readdir(directory)) : [];
   const hasCluster = names.some((name) => name === CLUSTER_FILE || name.endsWith('.bundle'));
   if (!hasCluster && !names.includes(CA_FILE)) return {};
   const cluster = hasCluster ? await readCluster(join(directory, CLUSTER_FILE)) : undefined;
   return { cluster, ca: await readCa(join(directory, CA_FILE), cluster, nowMs) };
 }
 
-async function readCa(path: string, cluster: Cluster | undefined, nowMs: number): Promise<KeyPair> {
+/** @returns the CA's certificate */
+async function readCa(path: string, cluster: Cluster | undefined, nowMs: number): Promise<string> {
+  let remedy = 'restore that file, or use a new directory for a new cluster';
   try {
     const pem = (await readFileInTime(path, LARGEST_CA_BYTES)).bytes.toString();
     const certificate = new X509Certificate(pem);
@@ -91,9 +118,12 @@ async function readCa(path: string, cluster: Cluster | undefined, nowMs: number)
     if (cluster !== undefined && cluster.caFingerprint !== certificate.fingerprint256)
       throw new Error('it belongs to another cluster');
     if (Date.parse(certificate.validTo) < nowMs) throw new Error(`it expired on ${certificate.validTo}`);
-    return { certificate: certificate.toString(), key: pem };
+    if (Date.parse(certificate.validFrom) > nowMs) {
+      remedy = 'set the clock; if it is right, it was ahead when the CA was made: use a new directory';
+      throw new Error(`it is not valid before ${certificate.validFrom}`);
+    }
+    return certificate.toString();
   } catch (error) {
-    const remedy = 'restore that file, or use a new directory for a new cluster';
     throw new SetupError('init-ca', `cannot use the CA in ${quote(path)}: ${errorText(error)}`, remedy);
   }
 }
@@ -118,26 +148,32 @@ function clusterOf(
     const token = randomBytes(16).toString('hex');
     return { name, profile, isProfileGiven, nodes, token, id: bootstrapIdOf({ nodes, token }) };
   }
-  checkChange(earlier, { name, nodes });
-  return { ...earlier, profile, isProfileGiven, nodes };
+  const changed = { ...earlier, name, profile, isProfileGiven, nodes: withEarlierNumbers(nodes, earlier) };
+  checkChange(earlier, changed);
+  return changed;
 }
 
 const pemOf = ({ certificate, key }: KeyPair): string => certificate + key;
 
-async function createCa(issuer: Issuer): Promise<KeyPair> {
+async function createCa(issuer: Issuer): Promise<string> {
   const ca = await issue(CA_REQUEST, issuer);
-  await writeAtomically(join(issuer.directory, CA_FILE), pemOf(ca), { mode: 0o600, exclusive: true });
-  return ca;
+  await writeAtomically(join(issuer.directory, CA_FILE), pemOf(ca), { mode: 0o600 });
+  return ca.certificate;
 }
 
 /** @returns a line about each bundle */
-async function writeBundles(cluster: Cluster, issuer: Required<Issuer>): Promise<string[]> {
+async function writeBundles(cluster: Cluster, ca: string, issuer: Required<Issuer>): Promise<string[]> {
   const lines = [];
   for (const node of cluster.nodes) {
+    const path = join(issuer.directory, `${node.name}.bundle`);
+    if (node.isRetired) {
+      // Its old bundle would put it back into the cluster.
+      await rm(path, { force: true });
+      continue;
+    }
     const client = pemOf(await issue(clientRequest(node), issuer));
     const member = node.runsEtcd ? pemOf(await issue(memberRequest(node), issuer)) : undefined;
-    const path = join(issuer.directory, `${node.name}.bundle`);
-    const bundle = { cluster, node, ca: issuer.ca.certificate, client, member };
+    const bundle = { cluster, node, ca, client, member };
     await writeAtomically(path, formatBundle(bundle), { mode: 0o600 });
     const roles = [node.runsCtdb && 'CTDB', node.runsEtcd && 'etcd'].filter(Boolean).join(' and ');
     lines.push(`${path}: ${roles} on ${node.address}, expires ${expiryOf(client)}`);

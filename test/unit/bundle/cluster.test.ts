@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeText, parseNodes, parseProfile } from '../../../src/bundle/cluster.ts';
+import { bootstrapIdOf, nodeText, parseNodes, parseProfile } from '../../../src/bundle/cluster.ts';
 
 test('a node keeps its role, and its address gets one spelling', () => {
   const nodes = parseNodes(['a=[FD00:0:0::1]', 'b=fd00::0002,ctdb-only', 'c.example=fd00::3,etcd-only']);
@@ -36,7 +36,7 @@ test('names that would be more than text, and lists that cannot make a cluster, 
   for (const nodes of [
     ...names.map((name) => [`${name}=10.0.0.1`]),
     ...hosts.map((host) => [`a=${host}`]),
-    ...['other', 'etcd-only', 'ctdb-only'].map((role) => [`a=10.0.0.1,${role}`]),
+    ...['other', 'etcd-only', 'ctdb-only', 'retired'].map((role) => [`a=10.0.0.1,${role}`]),
     ['10.0.0.1'],
     ['a=10.0.0.1', 'A=10.0.0.2'],
     ['a=fd00::1', 'b=fd00:0::1'],
@@ -44,4 +44,13 @@ test('names that would be more than text, and lists that cannot make a cluster, 
   ])
     assert.throws(() => parseNodes(nodes), { id: 'init-argument' }, String(nodes));
   assert.throws(() => parseProfile('constructor'), { id: 'init-argument' });
+});
+
+test('the cluster ID is the one that etcd 3.5.30 logs for these members, in any order', () => {
+  const nodes = parseNodes(['a=10.0.0.1', 'b=10.0.0.2', 'c=10.0.0.3', 'd=10.0.0.4,ctdb-only']);
+  for (const order of [nodes, nodes.toReversed()])
+    assert.equal(
+      bootstrapIdOf({ nodes: order, token: '0123456789abcdef0123456789abcdef' }),
+      String(0x4a696db365db97c1n),
+    );
 });
