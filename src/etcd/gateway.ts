@@ -2,26 +2,35 @@
  * etcd's JSON gateway, for `join`. Unlike the gRPC client it takes certificates that are not installed yet, and it adds
  * no messages to those that the helper loads.
  */
-import { once } from 'node:events';
-import { type IncomingMessage, request as plainRequest } from 'node:http';
-import { request as secureRequest } from 'node:https';
-import { json } from 'node:stream/consumers';
+import { httpRequest } from './http.ts';
 
 /** The gateway leaves out fields that are empty or zero. */
 export interface GatewayMember {
   readonly ID: string;
+  /** One of the first members has it from the start, an added one once it has run with a quorum. */
   readonly name?: string;
   readonly peerURLs?: readonly string[];
   /** Missing until the member has run with a quorum. */
   readonly clientURLs?: readonly string[];
+  /** A learner copies the log, and has no vote. */
+  readonly isLearner?: boolean;
 }
 
 interface Responses {
-  '/v3/cluster/member/list': { header?: { cluster_id?: string }; members?: GatewayMember[] };
+  '/v3/cluster/member/list': {
+    header?: { cluster_id?: string; member_id?: string };
+    members?: GatewayMember[];
+  };
   '/v3/cluster/member/add': unknown;
+  '/v3/cluster/member/promote': unknown;
   '/v3/cluster/member/remove': unknown;
-  '/v3/kv/range': { count?: string };
+  '/v3/maintenance/status': { leader?: string };
+  '/v3/maintenance/transfer-leadership': unknown;
+  /** Keys and values are in base64. */
+  '/v3/kv/range': { count?: string; kvs?: { key: string; value?: string }[] };
   '/v2/keys/': unknown;
+  /** Also on the port for peers, where a member answers before it has a quorum. */
+  '/version': unknown;
 }
 
 export interface Gateway {
@@ -37,13 +46,18 @@ export async function callGateway<Path extends keyof Responses>(
   path: Path,
   body?: object,
 ): Promise<Responses[Path]> {
-  const method = body === undefined ? 'GET' : 'POST';
-  const options = { ...tls, method, agent: false, signal: AbortSignal.timeout(timeoutMs) };
-  const request = (tls === undefined ? plainRequest : secureRequest)(url + path, options);
-  // An error after the headers also fails the response, where it is handled.
-  request.on('error', () => undefined).end(body && JSON.stringify(body));
-  const [response] = (await once(request, 'response')) as [IncomingMessage];
-  const content = (await json(response)) as Responses[Path] & { message?: string };
-  if (response.statusCode !== 200) throw new Error(content.message ?? response.statusMessage);
+  const { hostname, port } = new URL(url);
+  const response = await httpRequest({
+    host: hostname.replace(/^\[|\]$/g, ''),
+    port: Number(port),
+    tls,
+    path,
+    body: body && JSON.stringify(body),
+    signal: AbortSignal.timeout(timeoutMs),
+  });
+  const isJson = response.body.startsWith('{');
+  const content = (isJson ? JSON.parse(response.body) : {}) as Responses[Path] & { message?: string };
+  if (response.status !== 200 || !isJson)
+    throw new Error(content.message ?? `HTTP status ${response.status}`);
   return content;
 }

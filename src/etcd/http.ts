@@ -48,9 +48,16 @@ export async function httpRequest(request: HttpRequest): Promise<HttpResponse> {
   let text = '';
   for await (const part of socket.setEncoding('utf8')) {
     text += part as string;
-    if (text.length > MOST_CHARACTERS) break;
+    if (text.length > MOST_CHARACTERS || isComplete(text)) break;
   }
   return parseResponse(text);
+}
+
+/** On its port for peers, etcd closes a connection only 5 s after the response. */
+function isComplete(text: string): boolean {
+  const headEnd = text.indexOf('\r\n\r\n');
+  const length = /^content-length: *(\d+)/im.exec(text.slice(0, Math.max(headEnd, 0)))?.[1];
+  return length !== undefined && Buffer.byteLength(text.slice(headEnd + 4)) >= Number(length);
 }
 
 function formatRequest({ host, port, path, headers, body }: HttpRequest): string {

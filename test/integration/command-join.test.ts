@@ -101,7 +101,12 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
 
     const { stdout, stderr } = await node.try(`umask 077; ${join()}`);
     assert.ok(stdout.startsWith(announced.replaceAll('Would', 'Done:')), stdout + stderr);
-    assert.deepEqual(stderr.match(/(?<=\[)join-\w+/g), ['join-route', 'join-migration', 'join-nodes']);
+    assert.deepEqual(stderr.match(/(?<=\[)join-\w+/g), [
+      'join-route',
+      'join-migration',
+      'join-nodes',
+      'join-peers',
+    ]);
     assert.equal(
       await node.run('cd /etc/ctdb; cat site.conf.~1~ etcd.~1~ nodes'),
       `${conf}${config}10.1.0.1\n`,

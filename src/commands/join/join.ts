@@ -3,6 +3,7 @@
  * applies it. A plan has only the steps that are missing, so the command can be repeated at any point.
  */
 import { X509Certificate } from 'node:crypto';
+import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RunCommand } from '../../base/command.ts';
@@ -22,8 +23,11 @@ import type { Args } from '../../cli/table.ts';
 import { outputOf } from '../../ctdb/tool.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import { planCtdbNode } from './ctdb-node.ts';
-import { FILES, HEADER } from '../../setup/layout.ts';
+import { FILES } from '../../setup/layout.ts';
+import { etcdctlText } from './member-files.ts';
 import { planMember } from './member.ts';
+import { reportPeers } from './membership.ts';
+import { planRetirement } from './retirement.ts';
 import { emptyJournal, type Journal, readJournal, saveJournal } from '../../setup/journal.ts';
 import { inferJournal } from '../../setup/old-journal.ts';
 import { Plan, readIfPresent } from '../../setup/plan.ts';
@@ -32,11 +36,6 @@ import { requireRootAndSystemd } from '../../setup/systemd.ts';
 
 // A member that has just started needs a moment to find its peers, and they to elect.
 const ELECTION_MS = 5_000;
-
-const etcdctlText = (cluster: Cluster): string => `${HEADER}
-export ETCDCTL_ENDPOINTS='${membersOf(cluster).map(clientUrl).join(',')}'
-export ETCDCTL_CACERT=${FILES.ca} ETCDCTL_CERT=${FILES.client} ETCDCTL_KEY=${FILES.client}
-`;
 
 export async function run(
   { options, operands }: Args<'join'>,
@@ -63,6 +62,7 @@ export async function run(
     if (plan.steps.length === 0) out.write('Nothing to change\n');
     out.write(`The bundle's certificates expire on ${expiryOf(bundle.client)}\n`);
     if (options.prepare && !isDry) obstacles = await testMembers(plan, bundle, context);
+    await reportPeers(plan, bundle);
     if (plan.next.length === 0) plan.next.push('run join on the remaining nodes');
   } finally {
     // A warning often explains the failure.
@@ -83,11 +83,11 @@ async function makePlan(
   options: Args<'join'>['options'],
   context: CommandContext,
 ): Promise<void> {
-  if (bundle.node.runsEtcd) await warnOfRoutes(plan, bundle, context.run);
+  if (bundle.node.runsEtcd && isIPv4(bundle.node.address)) await warnOfRoutes(plan, bundle, context.run);
   await plan.addFile(FILES.ca, bundle.ca);
   await plan.addFile(FILES.client, bundle.client, { isSecret: true });
   await plan.addFile(FILES.etcdctl, etcdctlText(bundle.cluster));
-  await planMember(plan, bundle, options, context);
+  await planMember(plan, bundle, installed, options, context);
   if (options.prepare) {
     // Planned and dropped, so that no refusal waits for the downtime.
     const later = new Plan(context.run);
@@ -96,8 +96,9 @@ async function makePlan(
     return;
   }
   await planCtdbNode(plan, journal, bundle, installed, options, context);
-  // Last, so that the next run completes an interrupted one.
+  // After all other files, so that the next run completes an interrupted one.
   await plan.addFile(FILES.installed, formatCluster(bundle.cluster));
+  await planRetirement(plan, bundle, installed, options['dry-run']);
 }
 
 async function apply(
@@ -202,7 +203,7 @@ function checkMachine({ node, ca, client }: Bundle, nowMs: number): void {
   requireRootAndSystemd();
 }
 
-/** etcd refuses a peer whose source address is not in its certificate, and says so only in the other member's log. */
+/** With IPv4, etcd refuses a peer whose source address is not in its certificate, and says so only in the other member's log. */
 async function warnOfRoutes(plan: Plan, { cluster, node }: Bundle, run: RunCommand): Promise<void> {
   for (const peer of membersOf(cluster)) {
     const route = outputOf(await run('ip', ['route', 'get', peer.address], 3_000)) ?? '';

@@ -1,15 +1,22 @@
 /** The texts of the member's unit and settings. */
+import { isIPv6 } from 'node:net';
 import { clusterIdText } from '../../base/ids.ts';
-import { clientUrl, MEMBER_CN, peerUrl } from '../../bundle/cluster.ts';
+import { clientUrl, type Cluster, MEMBER_CN, membersOf, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { FILES, HEADER, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
-import type { Bootstrap } from './membership.ts';
+import type { EtcdProgram } from './etcd-program.ts';
+
+/** etcd's --initial-cluster-state and --initial-cluster. */
+export interface Bootstrap {
+  readonly state: 'new' | 'existing';
+  readonly peers: readonly string[];
+}
 
 /** The name says whose data it is, so a member never starts on that of another node or cluster. */
 export const dataDirectoryOf = ({ cluster, node }: Bundle): string =>
   `${STATE_DIRECTORY}/${clusterIdText(cluster.id)}-${node.address}`;
 
-export const unitText = (program: string): string => `${HEADER}
+export const unitText = (program: EtcdProgram): string => `${HEADER}
 [Unit]
 Description=etcd member for the CTDB cluster lock
 Documentation=man:ctdb_etcd_lock(8)
@@ -24,7 +31,7 @@ User=${SERVICE}
 EnvironmentFile=${FILES.settings}
 EnvironmentFile=-${FILES.bootstrap}
 EnvironmentFile=-${FILES.localSettings}
-ExecStart=${program}
+ExecStart=${program.path}
 # etcd exits if the address of the node is not there yet.
 Restart=always
 RestartSec=2
@@ -38,7 +45,14 @@ ProtectSystem=strict
 WantedBy=multi-user.target
 `;
 
-export const settingsText = (bundle: Bundle): string => `${HEADER}
+// etcd 3.6 has both names, and 3.7 only the short one.
+const anySourceText = ({ minor }: EtcdProgram): string =>
+  `# Linux sends from the IPv6 address that was added last, which can be a public address of CTDB. So a peer is known by its
+# certificate alone, and not by its source address.
+ETCD_${minor < 6 ? 'EXPERIMENTAL_' : ''}PEER_SKIP_CLIENT_SAN_VERIFICATION=true
+`;
+
+export const settingsText = (bundle: Bundle, program: EtcdProgram): string => `${HEADER}
 # Put your own settings into ${FILES.localSettings}.
 ETCD_NAME=${bundle.node.name}
 ETCD_DATA_DIR=${dataDirectoryOf(bundle)}
@@ -58,11 +72,31 @@ ETCD_PEER_CERT_ALLOWED_CN=${MEMBER_CN}
 ETCD_AUTO_COMPACTION_RETENTION=1h
 # A member that comes back does not force an election. This is the default from etcd 3.5 on.
 ETCD_PRE_VOTE=true
-`;
+# etcd would send its peer traffic to a proxy from systemd's default environment.
+NO_PROXY=*
+${isIPv6(bundle.node.address) ? anySourceText(program) : ''}`;
 
 export const bootstrapText = ({ cluster }: Bundle, { state, peers }: Bootstrap): string => `${HEADER}
 # etcd uses these only while it has no data.
 ETCD_INITIAL_CLUSTER=${peers.join(',')}
 ETCD_INITIAL_CLUSTER_STATE=${state}
 ETCD_INITIAL_CLUSTER_TOKEN=${cluster.token}
+`;
+
+/**
+ * For a member that has started once. Members that lose their data would otherwise begin a second history under the old
+ * cluster ID, or come back without the memory of their votes. With no peer to ask, etcd exits instead.
+ */
+export const closedBootstrapText = (bundle: Bundle): string =>
+  `${bootstrapText(bundle, { state: 'existing', peers: [`${bundle.node.name}=${peerUrl(bundle.node)}`] })}\
+# The member has run, so it does not start without its data. To bring it back: ctdb_etcd_lock join --replace
+`;
+
+export const etcdctlText = (cluster: Cluster): string => `${HEADER}
+export ETCDCTL_ENDPOINTS='${membersOf(cluster).map(clientUrl).join(',')}'
+export ETCDCTL_CACERT=${FILES.ca} ETCDCTL_CERT=${FILES.client} ETCDCTL_KEY=${FILES.client}
+# etcdctl would use the proxy of this shell. It reads no_proxy only if NO_PROXY is empty.
+export NO_PROXY="${membersOf(cluster)
+  .map(({ address }) => address)
+  .join(',')},\${NO_PROXY:-\${no_proxy-}}"
 `;

@@ -1,116 +1,216 @@
 /**
- * How a member without data gets into its cluster. A member that has lost its data has forgotten its votes, so it may only
- * come back as a new member.
+ * How a member without data gets into its cluster. The first members start it, once. Any later one comes as a learner, which
+ * has no vote and so cannot cost the quorum. That includes a member that has lost its data: it has forgotten its votes.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorText, SetupError } from '../../base/errors.ts';
-import { bootstrapIdOf, clientUrl, membersOf, peerUrl } from '../../bundle/cluster.ts';
+import { hasFirstMembers, membersOf, PEER_PORT, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { callGateway, type Gateway, type GatewayMember } from '../../etcd/gateway.ts';
-import type { Plan } from '../../setup/plan.ts';
+import type { GatewayMember } from '../../etcd/gateway.ts';
+import { SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import type { Plan, Step } from '../../setup/plan.ts';
+import type { CommandContext } from '../context.ts';
+import {
+  changeMembers,
+  type Failure,
+  failuresText,
+  memberOf,
+  memberText,
+  survey,
+  type Survey,
+  surveyOthers,
+  unreachablePeers,
+  type View,
+} from './live-cluster.ts';
+import type { Bootstrap } from './member-files.ts';
 
-// A member accepts connections before it has a quorum, and does not answer them.
-const PROBE_TIMEOUT_MS = 2_000;
-// etcd gives up on a proposal after 7 s.
-const CHANGE_TIMEOUT_MS = 10_000;
-// etcd refuses a change of members until its peers have been connected for 5 s.
-const CHANGE_ATTEMPTS = 8;
+const CATCH_UP_TIMEOUT_MS = 60_000;
+const START_OVER = 'stop CTDB and etcd everywhere, and run init with a new directory';
 
-/** etcd's --initial-cluster-state and --initial-cluster. */
-export interface Bootstrap {
-  readonly state: 'new' | 'existing';
-  readonly peers: readonly string[];
+export interface History {
+  /** The administrator says that this node takes the place of a dead one. */
+  readonly replace: boolean;
+  /** This node shows that it has been a member. */
+  readonly hasBeenMember: boolean;
 }
 
-interface LiveCluster {
-  readonly gateway: Gateway;
-  readonly members: readonly GatewayMember[];
+export interface Entry extends Bootstrap {
+  readonly isLearner: boolean;
 }
 
-/** The cluster as the first of `urls` to answer knows it. */
-function probe(urls: readonly string[], { cluster, ca, client }: Bundle): Promise<LiveCluster | undefined> {
-  const probes = urls.map(async (url) => {
-    const gateway = { url, timeoutMs: PROBE_TIMEOUT_MS, tls: { ca, cert: client, key: client } };
-    const { header, members = [] } = await callGateway(gateway, '/v3/cluster/member/list', {});
-    if (header?.cluster_id !== cluster.id) throw new Error('another cluster');
-    return { gateway, members };
-  });
-  return Promise.any(probes).catch(() => undefined);
-}
-
-/** A linearizable read succeeds only with a quorum. */
-const hasQuorum = ({ gateway }: LiveCluster): Promise<boolean> =>
-  callGateway(gateway, '/v3/kv/range', { key: 'AA==' }).then(
-    () => true,
-    () => false,
-  );
-
-async function changeMembers(
-  { gateway }: LiveCluster,
-  change: 'add' | 'remove',
-  body: object,
-): Promise<unknown> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await callGateway(
-        { ...gateway, timeoutMs: CHANGE_TIMEOUT_MS },
-        `/v3/cluster/member/${change}`,
-        body,
-      );
-    } catch (error) {
-      const reason = errorText(error);
-      if (attempt === CHANGE_ATTEMPTS || !reason.includes('unhealthy cluster')) {
-        const remedy = 'start or replace the other members, then repeat the command';
-        throw new SetupError('join-quorum', `etcd did not ${change} the member: ${reason}`, remedy);
-      }
-    }
-    await delay(1_000);
-  }
-}
-
-/** @param replace the administrator says that this node takes the place of a dead one */
-export async function planMembership(plan: Plan, bundle: Bundle, replace: boolean): Promise<Bootstrap> {
-  const { cluster, node } = bundle;
-  const url = peerUrl(node);
-  const live = await probe(
-    membersOf(cluster)
-      .filter((one) => one !== node)
-      .map(clientUrl),
-    bundle,
-  );
-  const old = live?.members.find(({ name, peerURLs = [] }) => name === node.name || peerURLs.includes(url));
-  const isAwaited = old?.clientURLs === undefined && old?.peerURLs?.includes(url) === true;
-
-  // One of the first members has a name before it starts, an added one has none. After a change of address, a new cluster
-  // would get another ID than the lock string has.
-  const isFirstStart = live === undefined ? !replace : isAwaited && old.name !== undefined;
-  if (isFirstStart && bootstrapIdOf(cluster) === cluster.id)
-    return { state: 'new', peers: membersOf(cluster).map((one) => `${one.name}=${peerUrl(one)}`) };
-
-  if (live === undefined || !(await hasQuorum(live)))
+/** @throws {SetupError} when something else runs where the bundle has its members */
+export function refuseOtherCluster({ views, failures }: Survey): void {
+  const foreign = failures.filter(({ kind }) => kind === 'foreign');
+  if (views.length === 0 && foreign.length > 0)
     throw new SetupError(
-      'join-quorum',
-      'this member has to join a running cluster, and a majority of its members does not answer',
-      replace
-        ? 'start the other members'
-        : 'start them; if the cluster has never run, run init with a new directory',
+      'join-other-cluster',
+      `the running members do not match this bundle: ${failuresText(foreign)}`,
+      'use a bundle from the directory that they were set up from, renew them if they have expired, or stop them all to start over',
     );
+}
+
+function noQuorum({ cluster, node }: Bundle, { failures }: Survey, history: History): SetupError {
+  const why = history.hasBeenMember
+    ? `${node.name} has lost its data, and can only join the running cluster`
+    : `${node.name} has to join a running cluster`;
+  const silent = failures.length === 0 ? '' : `: ${failuresText(failures)}`;
+  const mayBeNew = !history.hasBeenMember && !history.replace && !hasFirstMembers(cluster);
+  return new SetupError(
+    'join-quorum',
+    `${why}, and no majority of its members answers${silent}`,
+    `start the other members, and open port ${PEER_PORT} between them; if ${mayBeNew ? 'the cluster has never run' : 'a majority has lost its data'}, ${START_OVER}`,
+  );
+}
+
+export async function planMembership(plan: Plan, bundle: Bundle, history: History): Promise<Entry> {
+  const { cluster, node } = bundle;
+  const [others, unreachable] = await Promise.all([surveyOthers(bundle), unreachablePeers(bundle)]);
+  // A member without a quorum shows its certificate only to peers.
+  refuseOtherCluster({ ...others, failures: [...others.failures, ...unreachable] });
+  const [view] = others.views;
+  const old = view && memberOf(node, view);
+  const isUnstarted = old?.clientURLs === undefined && old?.peerURLs?.includes(peerUrl(node)) === true;
+  // One of the first members can have voted before the others learn that it has started.
+  const isAwaited = isUnstarted && (old.name === undefined || !history.hasBeenMember);
+
+  const isFirstStart =
+    view === undefined ? !history.replace && !history.hasBeenMember : isAwaited && old.name !== undefined;
+  if (isFirstStart && hasFirstMembers(cluster)) {
+    const peers = membersOf(cluster).map((one) => `${one.name}=${peerUrl(one)}`);
+    return { state: 'new', peers, isLearner: false };
+  }
+
+  if (view?.hasQuorum !== true) throw noQuorum(bundle, others, history);
   if (!isAwaited) {
-    if (!replace) {
+    const isReturning = old !== undefined || history.hasBeenMember || hasFirstMembers(cluster);
+    if (isReturning && !history.replace) {
       const message = `${node.name} has been a member of this cluster, and its data is not on this node`;
       throw new SetupError('join-replace', message, 'if the old node is gone for good, add --replace');
     }
-    if ((await probe(old?.clientURLs ?? [], bundle)) !== undefined)
-      throw new SetupError('join-replace', `the old member ${node.name} is still running`, 'stop it first');
-    if (old !== undefined) {
-      const text = `remove the old member ${node.name} (${BigInt(old.ID).toString(16)}) from etcd`;
-      plan.steps.push({ text, apply: () => changeMembers(live, 'remove', { ID: old.ID }) });
-    }
-    const text = `add the member ${node.name} at ${url} to etcd`;
-    plan.steps.push({ text, apply: () => changeMembers(live, 'add', { peerURLs: [url] }) });
+    await checkEntry(bundle, view, old, unreachable);
+    if (old !== undefined)
+      plan.steps.push(
+        changeStep(`remove the old member ${memberText(old)} from etcd`, view, 'remove', { ID: old.ID }),
+      );
+    const learner = { peerURLs: [peerUrl(node)], isLearner: true };
+    plan.steps.push(
+      changeStep(`add ${node.name} at ${peerUrl(node)} to etcd as a learner`, view, 'add', learner),
+    );
   }
   // etcd wants exactly the members that the cluster has now. Of the others, only the URLs count.
-  const others = live.members.filter((one) => one !== old);
-  const peers = others.flatMap(({ ID, peerURLs = [] }) => peerURLs.map((one) => `${ID}=${one}`));
-  return { state: 'existing', peers: [`${node.name}=${url}`, ...peers] };
+  const peers = view.members
+    .filter((one) => one !== old)
+    .flatMap(({ ID, peerURLs = [] }) => peerURLs.map((one) => `${ID}=${one}`));
+  const isLearner = !isAwaited || old.isLearner === true;
+  return { state: 'existing', peers: [`${node.name}=${peerUrl(node)}`, ...peers], isLearner };
+}
+
+/** Refuses beforehand what etcd would refuse halfway, and a member that could not do its work. */
+async function checkEntry(
+  bundle: Bundle,
+  view: View,
+  old: GatewayMember | undefined,
+  unreachable: readonly Failure[],
+): Promise<void> {
+  const { views } = await survey(
+    view.members.flatMap(({ clientURLs = [] }) => clientURLs),
+    bundle,
+  );
+  const isUp = ({ ID }: GatewayMember): boolean => views.some(({ memberId }) => memberId === ID);
+  if (old !== undefined && isUp(old))
+    throw new SetupError(
+      'join-replace',
+      `the old member ${bundle.node.name} is still running`,
+      'stop it first',
+    );
+  const others = view.members.filter((one) => one !== old);
+  const learner = others.find(({ isLearner }) => isLearner);
+  if (learner !== undefined)
+    throw new SetupError(
+      'join-learner',
+      `etcd takes one new member at a time, and ${memberText(learner)} has not finished`,
+      'repeat join on that node, or retire it',
+    );
+  // With two dead members of five, both have to be removed before etcd adds one. So a replacement goes on.
+  const down = others.filter((one) => !isUp(one));
+  if (old === undefined && down.length > 0)
+    throw new SetupError(
+      'join-quorum',
+      `etcd adds a member only while all others run, and there is no answer from ${down.map(memberText).join(', ')}`,
+      'start or replace what is down; or retire it, and run join on a node that has joined before',
+    );
+  const blocked = unreachable.filter(({ url }) =>
+    others.some((one) => isUp(one) && one.peerURLs?.includes(url)),
+  );
+  if (blocked.length > 0)
+    throw new SetupError(
+      'join-peers',
+      `this node cannot reach the running members at ${failuresText(blocked)}`,
+      `open port ${PEER_PORT} between all members, for connections from ${bundle.node.address}`,
+    );
+}
+
+function changeStep(text: string, view: View, change: 'add' | 'remove', body: object): Step {
+  const apply = (): Promise<void> =>
+    changeMembers(view, change, body).catch((error: unknown) => {
+      const remedy = 'start or replace the other members, then repeat the command';
+      throw new SetupError('join-quorum', `etcd did not ${change} the member: ${errorText(error)}`, remedy);
+    });
+  return { text, apply };
+}
+
+/**
+ * Whether a member that has its data is still a learner, because its `join` was interrupted.
+ * @throws {SetupError} when the cluster has removed it
+ */
+export async function isStillLearner(bundle: Bundle): Promise<boolean> {
+  // If nobody answers, certificates can still be renewed, and `reportPeers` tells of it.
+  const [view] = (await surveyOthers(bundle)).views;
+  if (view?.hasQuorum !== true) return false;
+  const own = memberOf(bundle.node, view);
+  if (own?.peerURLs?.includes(peerUrl(bundle.node)) === true) return own.isLearner === true;
+  throw new SetupError(
+    'join-removed',
+    `the member on this node has been removed from the cluster`,
+    `if ${bundle.node.name} is retired or replaced, run leave; to bring it back, run systemctl stop ${SERVICE}, move ${STATE_DIRECTORY} away, and add --replace`,
+  );
+}
+
+/** Gives the learner its vote. etcd refuses that until the learner has caught up with the raft leader. */
+export async function promote(bundle: Bundle, { clock, interrupted }: CommandContext): Promise<void> {
+  const deadlineMs = clock.now() + CATCH_UP_TIMEOUT_MS;
+  let view: View | undefined;
+  for (;;) {
+    try {
+      // After a failure the outcome is unknown, so the list is read again.
+      view = (await (view === undefined ? surveyOthers(bundle) : survey([view.gateway.url], bundle)))
+        .views[0];
+      if (view?.hasQuorum !== true) throw new Error('no majority of the members answers');
+      const own = memberOf(bundle.node, view);
+      if (own === undefined) throw new Error('it is not in the list of members');
+      if (own.isLearner === true) await changeMembers(view, 'promote', { ID: own.ID });
+      return;
+    } catch (error) {
+      if (clock.now() > deadlineMs || interrupted.aborted)
+        throw new SetupError(
+          'join-learner',
+          `the new member has no vote yet: ${errorText(error)}`,
+          `open port ${PEER_PORT} of this node to the other members, see journalctl -u ${SERVICE}, then repeat the command`,
+        );
+    }
+    await delay(500);
+  }
+}
+
+/** A member that waits for its peers does not answer its clients, so every other message would name their port. */
+export async function reportPeers(plan: Plan, bundle: Bundle): Promise<void> {
+  const failures = await unreachablePeers(bundle);
+  if (failures.length === 0) return;
+  const count = membersOf(bundle.cluster).length;
+  const waits = count - failures.length <= count / 2;
+  const message = `this member ${waits ? 'waits for its peers' : 'does not reach all its peers'} at ${failuresText(failures)}`;
+  const remedy = `run join there; if that is done, open port ${PEER_PORT} between the members`;
+  // Until all nodes have joined, that is as it should be.
+  if (failures.every(({ kind }) => kind === 'refused')) plan.next.unshift(`${message}: ${remedy}`);
+  else plan.warnings.push({ id: 'join-peers', message, remedy });
 }

@@ -1,0 +1,128 @@
+/** The running etcd cluster, as `join` asks and changes it. A member that does not answer always comes with the reason. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { errorText, systemReason } from '../../base/errors.ts';
+import { clientUrl, membersOf, type Node, peerUrl } from '../../bundle/cluster.ts';
+import type { Bundle } from '../../bundle/format.ts';
+import { callGateway, type Gateway, type GatewayMember } from '../../etcd/gateway.ts';
+
+// A member accepts connections of clients before it has a quorum, and does not answer them.
+const PROBE_TIMEOUT_MS = 3_000;
+// etcd gives up on a proposal after 7 s.
+const CHANGE_TIMEOUT_MS = 10_000;
+// etcd refuses a change of members until its peers have been connected for 5 s.
+const CHANGE_ATTEMPTS = 10;
+
+/** The cluster as one member knows it. */
+export interface View {
+  readonly gateway: Gateway;
+  readonly memberId: string;
+  readonly members: readonly GatewayMember[];
+  /** Without a quorum, the list of members may be out of date. */
+  readonly hasQuorum: boolean;
+}
+
+export interface Failure {
+  readonly url: string;
+  /** `foreign`: something answers that is not this cluster, or cannot prove it. `refused`: nothing listens. */
+  readonly kind: 'foreign' | 'refused' | 'silent';
+  readonly reason: string;
+}
+
+export interface Survey {
+  /** Those with a quorum come first. */
+  readonly views: readonly View[];
+  readonly failures: readonly Failure[];
+}
+
+function failureOf(url: string, error: unknown): Failure {
+  const { code } = systemReason(error);
+  if (code === 'ECONNREFUSED') return { url, kind: 'refused', reason: 'connection refused' };
+  // OpenSSL's codes, such as CERT_SIGNATURE_FAILURE and ERR_SSL_TLSV1_ALERT_UNKNOWN_CA.
+  if (/CERT|SIGNATURE|SSL|TLS/.test(code))
+    return { url, kind: 'foreign', reason: `TLS: ${errorText(error)}` };
+  const reason = code === 'ABORT_ERR' ? `no answer in ${PROBE_TIMEOUT_MS / 1_000} s` : errorText(error);
+  return { url, kind: 'silent', reason: code.startsWith('E') ? code : reason };
+}
+
+/** `10.0.0.2:2380 (connection refused), …` */
+export const failuresText = (failures: readonly Failure[]): string =>
+  failures.map(({ url, reason }) => `${url.replace('https://', '')} (${reason})`).join(', ');
+
+export const gatewayAt = (url: string, { ca }: Bundle, pem: string): Gateway => ({
+  url,
+  timeoutMs: PROBE_TIMEOUT_MS,
+  tls: { ca, cert: pem, key: pem },
+});
+
+async function viewFrom(url: string, bundle: Bundle): Promise<View | Failure> {
+  const gateway = gatewayAt(url, bundle, bundle.client);
+  try {
+    const { header, members = [] } = await callGateway(gateway, '/v3/cluster/member/list', {});
+    if (header?.cluster_id !== bundle.cluster.id)
+      return { url, kind: 'foreign', reason: 'another cluster ID' };
+    // A linearizable read succeeds only with a quorum, and brings the member up to date.
+    const current = await callGateway(gateway, '/v3/kv/range', { key: 'AA==' })
+      .then(() => callGateway(gateway, '/v3/cluster/member/list', {}))
+      .catch(() => undefined);
+    const memberId = header.member_id ?? '';
+    return { gateway, memberId, members: current?.members ?? members, hasQuorum: current !== undefined };
+  } catch (error) {
+    return failureOf(url, error);
+  }
+}
+
+/** Asks members at their client URLs. */
+export async function survey(urls: readonly string[], bundle: Bundle): Promise<Survey> {
+  const results = await Promise.all(urls.map((url) => viewFrom(url, bundle)));
+  const views = results.filter((result) => 'gateway' in result);
+  return {
+    views: views.sort((a, b) => Number(b.hasQuorum) - Number(a.hasQuorum)),
+    failures: results.filter((result) => 'reason' in result),
+  };
+}
+
+export const otherMembersOf = ({ cluster, node }: Bundle): Node[] =>
+  membersOf(cluster).filter(({ name }) => name !== node.name);
+
+export const surveyOthers = (bundle: Bundle): Promise<Survey> =>
+  survey(otherMembersOf(bundle).map(clientUrl), bundle);
+
+/** The other members of the list that this node's member cannot talk to. */
+export async function unreachablePeers(bundle: Bundle): Promise<Failure[]> {
+  const { member } = bundle;
+  if (member === undefined) return [];
+  const probes = otherMembersOf(bundle)
+    .map(peerUrl)
+    .map((url) =>
+      callGateway(gatewayAt(url, bundle, member), '/version').then(
+        () => [],
+        (error: unknown) => [failureOf(url, error)],
+      ),
+    );
+  return (await Promise.all(probes)).flat();
+}
+
+/** A member keeps its name when it gets a new address, and has none before its first start. */
+export const memberOf = (node: Node, { members }: View): GatewayMember | undefined =>
+  members.find(({ name, peerURLs = [] }) => name === node.name || peerURLs.includes(peerUrl(node)));
+
+/** `fs1 (8e9e05c52164694d)`, with the ID as etcdctl prints it. */
+export const memberText = ({ ID, name, peerURLs = [] }: GatewayMember): string =>
+  `${name ?? peerURLs.join()} (${BigInt(ID).toString(16)})`;
+
+/** Rejects with etcd's reason. */
+export async function changeMembers(
+  { gateway }: View,
+  change: 'add' | 'promote' | 'remove',
+  body: object,
+): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      await callGateway({ ...gateway, timeoutMs: CHANGE_TIMEOUT_MS }, `/v3/cluster/member/${change}`, body);
+      return;
+    } catch (error) {
+      if (attempt === CHANGE_ATTEMPTS || !errorText(error).includes('unhealthy cluster')) throw error;
+    }
+    await delay(1_000);
+  }
+}
