@@ -185,9 +185,10 @@ describe('Debian 12', () => {
     await nodes[0].run(`mv files files.old; ${INIT}`);
     await assert.rejects(withBundle(nodes[0], JOIN), /\[join-other-data\]/);
     await nodes[0].run(pageBlock('sh reset'));
+    await assert.rejects(withBundle(nodes[0], JOIN), /\[join-other-cluster\]/);
+    for (const node of nodes.slice(1)) await node.run(pageBlock('sh reset'));
     await assert.rejects(withBundle(nodes[0], JOIN), /\[join-running\]/);
     await onAll((node) => node.run('systemctl stop ctdb'));
-    for (const node of nodes.slice(1)) await node.run(pageBlock('sh reset'));
     await setUp(t);
   });
 });

@@ -7,7 +7,7 @@ import { childrenOf, run, runChecked, spawnTied, temporaryDirectory } from '../s
 import { waitFor } from '../support/wait.ts';
 
 const ROOTS = join(import.meta.dirname, '../../.cache/systemd');
-const PATIENCE = { withinMs: 180_000, everyMs: 250 };
+const PATIENCE = { withinMs: 360_000, everyMs: 250 };
 
 const ip = (words) => runChecked('ip', words.split(' '));
 

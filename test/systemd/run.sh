@@ -34,9 +34,9 @@ mkdir "$unified$cgroup"
 trap 'find "$unified$cgroup" -type d -delete' EXIT
 
 # The PID namespace takes the nodes with it when the tests are interrupted. The files name their nodes alike, so they run
-# one after the other.
+# one after the other. With the "exit", bash stays PID 1 and reaps orphans, without which a node cannot end.
 NODES_CGROUP=/sys/fs/cgroup$cgroup unshare --net --mount-proc --pid --kill-child bash -ec '
   mount -t tmpfs tmpfs /run
   mount --bind "$0" /sys/fs/cgroup
   ip link add hub up type bridge mcast_snooping 0
-  "$@"' "$unified" node --test --test-concurrency=1 "${options[@]}" "${files[@]}"
+  "$@"; exit' "$unified" node --test --test-concurrency=1 "${options[@]}" "${files[@]}"
