@@ -4,17 +4,21 @@ import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { assertWithin, RELEASE_MS } from '../support/real-time.ts';
 
-const STEP_MS = 5;
+// About 5 ms each.
+const STEPS_TO_ANSWER = 25;
 const BEFORE_ANSWER = 5;
 // Enough of them to cover what a holder starts after its answer.
 const AFTER_ANSWER = 30;
 
 // Each helper of the sweep finds what the one before has left, and those that live long enough for it hold the lock.
-test('a SIGTERM at every 5 ms until well after the answer leaves nothing behind [real time]', async (t) => {
+test('a SIGTERM at every moment until well after the answer leaves nothing behind [real time]', async (t) => {
   await using cluster = await EtcdCluster.start();
   await using bench = await LockBench.make(cluster);
   const seen = { beforeAnswer: 0, afterAnswer: 0, slowestExitMs: 0 };
-  for (let termAfterMs = STEP_MS; seen.afterAnswer < AFTER_ANSWER; termAfterMs += STEP_MS) {
+  const first = await bench.hold();
+  await first.release();
+  const stepMs = Math.ceil((first.answeredAtMs - first.startedAtMs) / STEPS_TO_ANSWER);
+  for (let termAfterMs = stepMs; seen.afterAnswer < AFTER_ANSWER; termAfterMs += stepMs) {
     const when = `SIGTERM after ${termAfterMs} ms`;
     const swept = await bench.run({ termAfterMs });
     const exit = await swept.exited();
