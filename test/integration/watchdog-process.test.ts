@@ -124,6 +124,8 @@ void describe('the watchdog process', () => {
       shell.stdin.end('\n');
     }
     await waitFor('the line', () => output.endsWith('[lost-watchdog]\n'));
+    // The next test would take this bash for its watchdog.
+    await waitFor('the shell is gone', () => shell.exitCode !== null);
   });
 
   test('shows that it is stopped', async () => {
