@@ -8,9 +8,13 @@ import { metricsOf, sumOf } from './etcd-metrics.ts';
 import { etcdProgram, etcdTakes, hasProgram, releaseOrDefault } from './etcd-programs.ts';
 import { freePort } from './ports.ts';
 import { removeTemporaryDirectory, run, runChecked, spawnTied, temporaryDirectory } from './processes.ts';
+import { LANE } from './real-time.ts';
 import { waitFor } from './wait.ts';
 
 export { ETCD_RELEASES, etcdPackageVersion, etcdProgram } from './etcd-programs.ts';
+
+// By itself etcdctl gives up a dial after 2 s, and a command after 5 s.
+const ETCDCTL_PATIENCE = LANE === 'parallel' ? ['--dial-timeout=50s', '--command-timeout=50s'] : [];
 
 /** One etcd process with a data directory of its own, which can be killed, frozen and started again. */
 export class EtcdMember {
@@ -277,7 +281,7 @@ export class EtcdCluster {
 
   /** Runs `etcdctl`, rejects unless it succeeds, and resolves to what it wrote on stdout. */
   async etcdctl(args, options = {}) {
-    const { status, stdout, stderr } = await this.tryEtcdctl(args, options);
+    const { status, stdout, stderr } = await this.tryEtcdctl([...ETCDCTL_PATIENCE, ...args], options);
     if (status !== 0)
       throw new Error(`etcdctl ${args.join(' ')} ended with ${String(status)}: ${stderr.trim()}`);
     return stdout;

@@ -1,11 +1,18 @@
 import { etcdProgram } from './etcd-cluster.ts';
 import { metricsOf, sumOf } from './etcd-metrics.ts';
 import { runChecked } from './processes.ts';
+import { patienceMs } from './real-time.ts';
 import { waitFor } from './wait.ts';
 
 /** The sum of one of etcd's counters over all members that run, with all its labels that hold `label`. */
 export async function counterOf(cluster, name, label) {
-  const pages = await Promise.all(cluster.members.map((member) => metricsOf(member).catch(() => '')));
+  const pageOf = (member) =>
+    metricsOf(member, patienceMs(10_000)).catch((error) => {
+      // A slow member has counted something, only a dead one has not.
+      if (error.name === 'TimeoutError') throw error;
+      return '';
+    });
+  const pages = await Promise.all(cluster.members.map(pageOf));
   return pages.reduce((sum, page) => sum + sumOf(page, name, label), 0);
 }
 
