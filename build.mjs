@@ -177,6 +177,7 @@ async function buildForNpm(directory, runtime) {
   appendFileSync(program, '(require);');
   const command = `#!/bin/sh
 # Variables for Node.js, its library libuv and gRPC are not meant for this program.
+# shellcheck disable=SC2046 # one word for each variable
 unset $(env | sed -n 's/^\\(\\(NODE\\|UV\\|GRPC\\)_[A-Za-z0-9_]*\\)=.*/\\1/p')
 here=$(dirname "$(readlink -f "$0")")
 for node in ${candidates}; do
