@@ -9,11 +9,13 @@ import { inOwnMounts, inPidNamespace } from '../support/namespaces.ts';
 import { runChecked } from '../support/processes.ts';
 
 const STRACE = (await runChecked('sh', ['-c', 'command -v strace'])).trim();
+// Without the filter every other call would stop the helper too, and cost it much of the time for its answer.
+const TRACE = ['-f', '--seccomp-bpf', '-qq', '-e', 'signal=none'];
 
 /** All that a take, a renewal and a release may open, and who wants it. */
 const MAY_OPEN = [
   ['the look at what of /proc may be believed', /^\/proc\/self\/(status|mountinfo)$/],
-  ['the name of its parent, which tells whether CTDB started it', /^\/proc\/\d+\/comm$/],
+  ['its parent and the name of that, which tell whether CTDB started it', /^\/proc\/(self|\d+)\/stat$/],
   ['the look at whether the watchdog is stopped', /^\/proc\/\d+\/stat$/],
   [
     'the loader',
@@ -47,7 +49,7 @@ test('one take, one renewal and one release open nothing and connect to nothing 
   const trace = join(bench.base, 'trace');
   const calls = 'trace=open,openat,creat,connect,bind,listen,execve,unlink,unlinkat,rename,mkdir';
   // Then strace is the parent, and ends when the helper does.
-  const args = ['-f', '-qq', '-s', '4096', '-o', trace, '-e', calls, '-e', 'signal=none', helperProgram()];
+  const args = [...TRACE, '-s', '4096', '-o', trace, '-e', calls, helperProgram()];
   const holder = await bench.hold({ program: STRACE, args });
   const key = await bench.key();
   await bench.renewed(key?.leaseHex ?? '');
@@ -98,7 +100,7 @@ test('a holder that CTDB has started starts its watchdog and its fence before th
   const calls = 'trace=write,execve,fork,vfork,clone,clone3';
   await bench.hold({
     program: recoverd,
-    args: ['-f', '-qq', '-o', trace, '-e', calls, '-e', 'signal=none', helperProgram()],
+    args: [...TRACE, '-o', trace, '-e', calls, helperProgram()],
     env: { CTDB_SOCKET: join(bench.base, 'ctdbd.socket') },
   });
   for (let renewals = 0; renewals < 2; renewals += 1) await bench.renewed();
