@@ -132,10 +132,7 @@ test('a bundle survives other line endings, encodings and orders of keys, and no
 });
 
 test('a bundle can come through a pipe', async () => {
-  for (const command of [
-    'cat "$1" | "$0" join --dry-run /dev/stdin',
-    'mkfifo "$1.pipe"; cat "$1" >"$1.pipe" & "$0" join --dry-run "$1.pipe"; rm "$1.pipe"',
-  ]) {
+  for (const command of ['cat "$1" | "$0" join --dry-run /dev/stdin', '"$0" join --dry-run <(cat "$1")']) {
     const { stderr } = await run('bash', ['-c', command, helperProgram(), join(out, 'fs2.bundle')]);
     assert.match(stderr, /bundle of fs2.*\[join-address\]/);
   }

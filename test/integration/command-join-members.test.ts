@@ -116,7 +116,7 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
     assert.equal((await listOn(fs2)).members.length, 3);
     // A holder that starts now knows only the members that stay.
     assert.match(await fs2.run('cat /etc/ctdb/etcd'), /^hosts = \S+\.2:2379, \S+\.3:2379$/m);
-    await hold({ via: '10.0.0.3:2379', hosts: '10.0.0.1:2379 10.0.0.3:2379' });
+    await hold({ via: '10.0.0.1:2379', hosts: '10.0.0.1:2379 10.0.0.3:2379' });
     assert.match(await fs2.run(fs2.join), /remove the retired member fs1/);
     assert.deepEqual(await listOn(fs2), { id, members: ['fs2', 'fs3'] });
     assert.doesNotMatch(await fs3.run(fs3.join), /remove the retired/);

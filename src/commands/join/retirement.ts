@@ -89,9 +89,7 @@ async function examine(bundle: Bundle, view: View): Promise<Removal | undefined>
   };
 }
 
-async function holdersIn({
-  gateway,
-}: View): Promise<(HolderRecord & { hosts?: readonly string[] | undefined })[]> {
+async function holdersIn({ gateway }: View): Promise<HolderRecord[]> {
   // "0" follows "/", so this is everything below the prefix.
   const [key, end] = ['/', '0'].map((last) => btoa(KEYS.lock_prefix.standard + last));
   const { kvs = [] } = await callGateway(gateway, '/v3/kv/range', { key, range_end: end }).catch(
