@@ -4,9 +4,9 @@
  * configuration itself.
  */
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
-import { createReadStream, fstatSync } from 'node:fs';
+import { constants, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { buffer } from 'node:stream/consumers';
+import { Socket } from 'node:net';
 import { errorText, SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { readFileInTime } from '../base/read-file.ts';
@@ -125,26 +125,30 @@ function bundleOf(field: Field): Bundle {
   return { cluster, node, ca: ca.toString(), client: credentials('client'), member };
 }
 
-/** A secret store hands a bundle over on standard input or through a named pipe, so that it is on no disk. */
-async function bytesOf(path: string): Promise<Buffer> {
-  // Opening /dev/stdin fails if it is a socket, as under some remote shells.
-  const isInput = path === '/dev/stdin' && !fstatSync(0).isFile() && !fstatSync(0).isCharacterDevice();
-  if (
-    !isInput &&
-    !(await stat(path).then(
-      (found) => found.isFIFO(),
-      () => false,
-    ))
-  )
-    return (await readFileInTime(path, LARGEST_FILE_BYTES)).bytes;
-  return buffer(
-    createReadStream(path, { ...(isInput && { fd: 0, autoClose: false }), end: LARGEST_FILE_BYTES }),
-  );
+/** A secret store hands a bundle over through a pipe, so that it is on no disk. It may first ask for a password. */
+async function bytesOf(path: string, signal?: AbortSignal): Promise<Buffer> {
+  const found = await stat(path).catch(() => undefined);
+  // Under some remote shells, standard input is a socket, which cannot be opened by its name.
+  const isSocket = path === '/dev/stdin' && found?.isSocket() === true;
+  if (!isSocket && found?.isFIFO() !== true) return (await readFileInTime(path, LARGEST_FILE_BYTES)).bytes;
+  // A blocking read would not end with Ctrl-C.
+  const fd = isSocket ? 0 : openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  let bytes = Buffer.alloc(0);
+  for await (const part of new Socket({ fd, writable: false, ...(signal && { signal }) })) {
+    bytes = Buffer.concat([bytes, part as Buffer]);
+    if (bytes.length > LARGEST_FILE_BYTES) throw new Error(`it is larger than ${LARGEST_FILE_BYTES} bytes`);
+  }
+  return bytes;
 }
 
-async function read<T>(path: string, parse: (field: Field) => T, remedy: string): Promise<T> {
+async function read<T>(
+  path: string,
+  parse: (field: Field) => T,
+  remedy: string,
+  signal?: AbortSignal,
+): Promise<T> {
   try {
-    return parse(fieldsOf(utf8Of(await bytesOf(path)).toString()));
+    return parse(fieldsOf(utf8Of(await bytesOf(path, signal)).toString()));
   } catch (error) {
     const message = `cannot use ${quote(path)}: ${errorText(error)}`;
     if (error instanceof LaterFormat)
@@ -162,5 +166,5 @@ export const readCluster = (path: string): Promise<Cluster> =>
   );
 
 /** @throws {SetupError} */
-export const readBundle = (path: string): Promise<Bundle> =>
-  read(path, bundleOf, 'copy NODE.bundle again from the directory that init wrote');
+export const readBundle = (path: string, signal?: AbortSignal): Promise<Bundle> =>
+  read(path, bundleOf, 'copy NODE.bundle again from the directory that init wrote', signal);

@@ -131,11 +131,20 @@ test('a bundle survives other line endings, encodings and orders of keys, and no
     await assert.rejects(read(damaged), { id: 'setup-damaged' });
 });
 
-test('a bundle can come through a pipe', async () => {
-  for (const command of ['cat "$1" | "$0" join --dry-run /dev/stdin', '"$0" join --dry-run <(cat "$1")']) {
-    const { stderr } = await run('bash', ['-c', command, helperProgram(), join(out, 'fs2.bundle')]);
-    assert.match(stderr, /bundle of fs2.*\[join-address\]/);
-  }
+test('a bundle can come through a pipe, and Ctrl-C ends the wait for it', async () => {
+  const bash = (script) =>
+    run('bash', ['-c', script, helperProgram(), join(out, 'fs2.bundle'), `${out}.pipe`]);
+  for (const script of [
+    'cat "$1" | "$0" join /dev/stdin',
+    '"$0" join <(cat "$1")',
+    'mkfifo "$2"; "$0" join "$2" & cat "$1" >"$2"; wait',
+  ])
+    assert.match((await bash(script)).stderr, /bundle of fs2.*\[join-address\]/);
+  for (const script of [
+    '(exec 3>"$2"; kill -INT $$; tail --pid $$ -f /dev/null) & exec "$0" join "$2"',
+    'yes | "$0" join /dev/stdin',
+  ])
+    assert.match((await bash(script)).stderr, /(aborted|larger).*\[setup-damaged\]/);
 });
 
 test('the advice for a lost description restores it, readable only by its owner', async () => {

@@ -42,7 +42,7 @@ export async function run(
   context: CommandContext,
 ): Promise<CommandStatus> {
   const { out, clock, env } = context;
-  const bundle = await readBundle(operands[0] ?? '');
+  const bundle = await readBundle(operands[0] ?? '', context.interrupted);
   checkMachine(bundle, clock.wallNow());
   const last = (await readIfPresent(FILES.installed)) && (await readCluster(FILES.installed));
   const installed = await checkSuccession(last, bundle, clock.wallNow());
