@@ -24,29 +24,44 @@ done`;
 /** A cluster, and the machine of its administrator, where `init` runs. */
 class Site {
   nodes = [];
+  /** Machines with the packages that have not joined, by their numbers. */
+  #spares = new Map();
   #release;
   #directory;
 
-  /** @param storage with it, the nodes run smbd, and this directory stands in for the cluster file system */
-  static async create(release, storage) {
+  /**
+   * @param count so many machines are installed at once
+   * @param storage with it, the nodes run smbd, and this directory stands in for the cluster file system
+   */
+  static async create(release, count, storage) {
     const site = Object.assign(new Site(), { storage });
     site.#release = release;
-    site.admin = await site.#makeMachine('admin', 50, storage === undefined ? '' : 'smbclient');
+    [site.admin] = await Promise.all([
+      site.#makeMachine('admin', 50, storage === undefined ? '' : 'smbclient'),
+      ...listOf(count).map(async (_, index) => site.#spares.set(index + 1, await site.#makeNode(index + 1))),
+    ]);
     return site;
   }
 
   async #makeMachine(name, number, packages) {
     const machine = await Machine.create(this.#release, name, `10.0.0.${number}`);
     machine.receive(process.env.DEB ?? built(DEB));
-    await machine.run(`apt-get install -y --no-install-recommends ${packages}; dpkg -i ctdb-etcd-lock_*.deb`);
+    await machine.run(`echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/quick
+      apt-get install -y --no-install-recommends ${packages}; dpkg -i ctdb-etcd-lock_*.deb`);
     return machine;
   }
 
-  /** A machine with the packages, which has not joined. */
+  /** A node that has not joined yet. */
   async install(number) {
-    const samba = this.storage === undefined ? '' : 'samba';
-    const node = await this.#makeMachine(`fs${number}`, number, `etcd-server etcd-client ${samba}`);
+    const node = this.#spares.get(number) ?? (await this.#makeNode(number));
+    this.#spares.delete(number);
     this.nodes.push(node);
+    return node;
+  }
+
+  async #makeNode(number) {
+    const samba = this.storage === undefined ? '' : 'samba ethtool';
+    const node = await this.#makeMachine(`fs${number}`, number, `etcd-server etcd-client ${samba}`);
     if (this.storage === undefined) return node;
     mkdirSync(join(node.root, 'srv/files'));
     await runChecked('mount', ['--bind', this.storage, join(node.root, 'srv/files')]);
@@ -66,7 +81,9 @@ class Site {
   }
 
   async destroyAll() {
-    await Promise.all([this.admin, ...this.nodes].map((machine) => machine.destroy()));
+    await Promise.all(
+      [this.admin, ...this.nodes, ...this.#spares.values()].map((machine) => machine.destroy()),
+    );
   }
 
   /** @param list the nodes, in place of those that the command has */
@@ -117,8 +134,8 @@ class Site {
   }
 
   async untilHealthy() {
-    for (const node of this.nodes)
-      await node.until('ctdb -T 5 nodestatus; ctdb -T 5 status | grep NORMAL; ctdb_etcd_lock status');
+    const isHealthy = 'ctdb -T 5 nodestatus; ctdb -T 5 status | grep NORMAL; ctdb_etcd_lock status';
+    await Promise.all(this.nodes.map((node) => node.until(isHealthy)));
   }
 
   /** What has to stay through a change, and the members that vote. */
@@ -143,8 +160,7 @@ const namesOf = ({ nodes }) => nodes.map(({ name }) => name).sort();
 
 async function setUp(site, count) {
   const list = listOf(count);
-  await Promise.all(list.map((_, index) => site.install(index + 1)));
-  site.nodes.sort((a, b) => a.name.localeCompare(b.name));
+  for (const index of list.keys()) await site.install(index + 1);
   await site.init(`ctdb_etcd_lock init --name FILES --out files ${list.join(' ')}`);
   await site.start();
 }
@@ -192,7 +208,7 @@ describe('while a client writes', () => {
   }
 
   before(async () => {
-    site = await Site.create('trixie', await temporaryDirectory('storage'));
+    site = await Site.create('trixie', 5, await temporaryDirectory('storage'));
     await setUp(site, 1);
     await site.nodes[0].run("printf 'secret\\nsecret\\n' | smbpasswd -s -a alice");
     writeFileSync(join(site.admin.root, 'root/writer'), WRITER);
@@ -239,7 +255,7 @@ describe('while a client writes', () => {
 
 describe('a hardware refresh', () => {
   let site;
-  before(async () => setUp((site = await Site.create('bookworm')), 3));
+  before(async () => setUp((site = await Site.create('bookworm', 6)), 3));
   after(() => site.destroyAll());
 
   test("all three machines are exchanged, and CTDB's records stay", async (t) => {
@@ -266,7 +282,7 @@ describe('a hardware refresh', () => {
 
 describe('after a disaster', () => {
   let site;
-  before(async () => setUp((site = await Site.create('trixie')), 3));
+  before(async () => setUp((site = await Site.create('trixie', 3)), 3));
   after(() => site.destroyAll());
 
   test('a lone survivor serves, and grows to three again with the lock kept', async (t) => {
