@@ -90,7 +90,7 @@ test('one take, one renewal and one release open nothing and connect to nothing 
 });
 
 // A child has CTDB's pipe until it is executed, and the helper waits for that. Stopped there, it would keep the claim open.
-test('a holder that CTDB has started starts its watchdog and its fence before the 0, and nothing after it', async () => {
+test('a holder that CTDB has started starts its watchdog and its fence before the 0, and nothing after it [real time]', async () => {
   // The fence outlives the helper. Here it ends with the test, and can reach no process or socket of the machine.
   const apart = [...inPidNamespace('asChild'), ...inOwnMounts('mount -t tmpfs none /run')];
   await using bench = await LockBench.alone({}, apart);
