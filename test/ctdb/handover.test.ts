@@ -19,11 +19,11 @@ async function handover(node, ...args) {
 const mayLead = async (node) => (await node.ctdb('getcapabilities')).includes('LEADER: YES');
 const allMayLead = async ({ nodes }) => (await Promise.all(nodes.map(mayLead))).every(Boolean);
 
-async function assertMoves(ctdb, test) {
+async function assertMoves(ctdb, test, nameOf = ({ pnn }) => String(pnn)) {
   const leader = await ctdb.allOk();
   const [here, target] = ctdb.others(leader);
   const judge = new Judge(ctdb);
-  const { tookMs, ...said } = await handover(here, '--to', String(target.pnn));
+  const { tookMs, ...said } = await handover(here, '--to', nameOf(target));
   test.diagnostic(`${(await here.ctdb('version')).trim()}: ${Math.round(tookMs)} ms`);
   assert.deepEqual(said, {
     status: 0,
@@ -36,6 +36,7 @@ async function assertMoves(ctdb, test) {
   assert.ok(await allMayLead(ctdb));
   assert.equal(await ctdb.allOk(), target);
   await judge.assertTidy(target);
+  await judge.awaitLine(/\[info-handover]/, [leader]);
   judge.assertNoComplaint();
   assert.ok(tookMs < 10_000, `${tookMs} ms`);
 }
@@ -50,7 +51,8 @@ void describe('handover', () => {
 
   after(() => bed[Symbol.asyncDispose]());
 
-  void it('moves the lead to the chosen node within 10 s', (test) => assertMoves(ctdb, test));
+  void it('moves the lead to the chosen node within 10 s', (test) =>
+    assertMoves(ctdb, test, ({ address }) => address));
 
   void it('changes nothing when there is nothing to do, or the target or etcd is not fit', async () => {
     const leader = await ctdb.allOk();
@@ -62,6 +64,12 @@ void describe('handover', () => {
     };
     await expect(['--before-stop'], 0, 'unchanged');
     await expect(['--to', String(leader.pnn)], 0, 'unchanged');
+    await expect(['--to', 'nowhere'], 1, 'handover-target');
+    await expect(['--to', '192.0.2.1'], 1, 'handover-target');
+    const hosts = `echo ${leader.address} leader >/tmp/hosts; mount --bind /tmp/hosts /etc/hosts`;
+    assert.equal((await here.run('sh', ['-ec', hosts])).status, 0);
+    await expect(['--to', 'leader'], 0, 'unchanged');
+    assert.equal((await handover(leader, '--to', `FS${leader.pnn}`)).state, 'unchanged');
 
     await target.ctdb('setleaderrole', 'off');
     await expect(['--to', String(target.pnn)], 1, 'handover-target');

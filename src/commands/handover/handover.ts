@@ -5,6 +5,7 @@
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { DiagnosticError, SetupError } from '../../base/errors.ts';
 import { type Args, choiceOf, COMMANDS } from '../../cli/table.ts';
+import { announceHandover } from '../../ctdb/announce.ts';
 import { readCtdbConf } from '../../ctdb/conf.ts';
 import { isDown } from '../../ctdb/daemon.ts';
 import { restoreRolesOnDeath } from '../../ctdb/leader-role.ts';
@@ -14,7 +15,7 @@ import { COMMAND_TIMEOUT_MS, findLock } from '../../inspect/lock.ts';
 import { newLeaseId } from '../../lock/lease-id.ts';
 import { lockPlace } from '../../lock/lock-key.ts';
 import { type CommandContext, type CommandStatus, failureLine, warnOn } from '../context.ts';
-import { moveLead, untilReadyForStop } from './move.ts';
+import { longestMoveMs, moveLead, untilReadyForStop } from './move.ts';
 import { type Plan, planHandover, withoutCtdbd } from './plan.ts';
 import { pnnOfTarget } from './target.ts';
 
@@ -89,9 +90,16 @@ async function handOver(options: Options, context: CommandContext): Promise<Outc
   progress(
     `Moving the lead from node ${plan.leader} to node ${plan.targets.join(' or ')}; CTDB elects in ${leaderTimeoutS} s`,
   );
-  const dismiss = restoreRolesOnDeath([...plan.bystanders, plan.leader], context.env);
-  const result = await moveLead(plan, leaderTimeoutS * 1_000, context);
+  const leaderTimeoutMs = leaderTimeoutS * 1_000;
+  const off = [...plan.bystanders, plan.leader];
+  // The shell outlives this process, and the fences outlive this node.
+  const dismiss = restoreRolesOnDeath(off, context.env);
+  const note = { from: plan.leader, to: plan.targets, timeoutMs: longestMoveMs(leaderTimeoutMs) };
+  if (!(await announceHandover(context.run, { ...note, off })))
+    progress('The fences could not be told: if this node fails now, run ctdb setleaderrole on on the others');
+  const result = await moveLead(plan, leaderTimeoutMs, context);
   dismiss();
+  if (result.failure?.id !== 'handover-role') await announceHandover(context.run, { ...note, off: [] });
   if (options['before-stop'] && result.leader !== undefined) {
     progress(`Waiting until node ${result.leader} is ready for another recovery`);
     await untilReadyForStop(result.leader, context);

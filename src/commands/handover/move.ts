@@ -27,6 +27,12 @@ const BROADCAST_TIMEOUT_MS = 3_000;
 // RerecoveryTimeout counts from the end of the takeover run that follows a recovery.
 const TAKEOVER_MS = 1_000;
 
+// For turning the roles off and on.
+const ROLES_MS = 3_000;
+
+/** How long the roles stay off at most, while the nodes answer. */
+export const longestMoveMs = (leaderTimeoutMs: number): number => leaderTimeoutMs + ELECTION_MS + ROLES_MS;
+
 function failed(message: string): MoveResult {
   const remedy =
     'CTDB elects a leader by itself: see ctdb status, and run ctdb_etcd_lock check on the other nodes';
