@@ -68,6 +68,22 @@ groups:
           summary: CTDB's leader does not hold the cluster lock
           description: Compare "ctdb_etcd_lock status" and "ctdb leader" on each node.
 
+      - alert: CtdbFenceNotRunning
+        expr: ctdb_etcd_lock_fence_running == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The fence does not run on {{ $labels.instance }}'
+          description: The node can lose writes when it is cut off. Run "ctdb_etcd_lock check" there.
+
+      - alert: CtdbNotAnswering
+        expr: ctdb_etcd_lock_ctdb_up == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'CTDB on {{ $labels.instance }} is down, or cannot be asked'
+          description: If it is down, the next outage of etcd stops the other nodes. Run "ctdb_etcd_lock check" there.
+
       - alert: CtdbLockMovesOften
         expr: max by (job) (changes(ctdb_etcd_lock_fencing_revision[1h])) > 3
         labels: { severity: warning }

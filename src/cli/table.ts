@@ -63,8 +63,8 @@ export const COMMANDS = {
   check: {
     summary: 'test the configuration, etcd and CTDB, and say what to fix',
     description: `Reads the configuration as the helper does and tests everything that the lock needs: host names,
-      connections, TLS, authentication, permissions, the etcd members with their versions and alarms, the timing, and
-      the setup of CTDB on this node. Each problem is printed with its remedy. A held lock is not disturbed.
+      connections, TLS, authentication, permissions, the etcd members with their versions and alarms, the timing, the
+      setup of CTDB on this node, its fence, and the other nodes. Each problem is printed with its remedy. A held lock is not disturbed.
       Warnings that accept_warnings in the configuration lists become notes.`,
     failure: 'Cannot check',
     options: {
@@ -86,7 +86,7 @@ export const COMMANDS = {
         help: 'with --plugin: timeout from 1 to 60 s, 10 by default',
       },
     },
-    exitStatus: '0 all is well, 1 the lock works, with warnings, 2 not ready',
+    exitStatus: '0 all is well, 1 warnings, 2 not ready',
     examples: [
       'check',
       'check --brief               # for all nodes: onnode all ...',
@@ -98,7 +98,7 @@ export const COMMANDS = {
   status: {
     summary: 'show the holder of the lock and the etcd members',
     description: `Shows the holder of the lock, since when, how much time the lease has left, who waits for the lock,
-      whether the leader of CTDB is the holder's node, whether this node is fenced, and a table of the etcd members.`,
+      whether the leader of CTDB is the holder's node, which nodes are down, whether the fence runs and has stopped this node, and a table of the etcd members.`,
     failure: 'Cannot find the holder of the lock',
     options: {
       ...LOCK_OPTIONS,

@@ -1,8 +1,15 @@
 /** What `join` has recorded on this machine, for the commands that do not change it. */
 import { existsSync } from 'node:fs';
-import type { Cluster } from '../bundle/cluster.ts';
+import { readFile } from 'node:fs/promises';
+import { clusterIdText } from '../base/ids.ts';
+import { clientUrl, type Cluster, membersOf } from '../bundle/cluster.ts';
 import { readCluster } from '../bundle/format.ts';
+import { onPath } from '../bundle/system.ts';
+import { ConfigFile } from '../config/file.ts';
+import { ctdbFile } from '../ctdb/paths.ts';
+import { PROFILES } from '../ctdb/profiles.ts';
 import { FILES } from '../setup/layout.ts';
+import type { CommandContext } from './context.ts';
 
 /**
  * Undefined where `join` has not run.
@@ -10,4 +17,36 @@ import { FILES } from '../setup/layout.ts';
  */
 export async function joinedCluster(): Promise<Cluster | undefined> {
   return existsSync(FILES.installed) ? readCluster(FILES.installed) : undefined;
+}
+
+/**
+ * On a machine that has joined as `etcd-only`, lets a command look at the lock as a CTDB node of that cluster would.
+ * @param configFile the one that the command line names
+ * @throws {SetupError} when the files of `join` cannot be read
+ */
+export async function withMemberOnly(
+  context: CommandContext,
+  configFile: string | undefined,
+): Promise<CommandContext> {
+  if (configFile !== undefined || !existsSync(FILES.settings) || existsSync(ctdbFile(context.env, 'etcd')))
+    return context;
+  const cluster = await joinedCluster();
+  const settings = await onPath(FILES.settings, () => readFile(FILES.settings, 'utf8'));
+  const node = cluster?.nodes.find(({ name }) => name === /^ETCD_NAME=(.*)/m.exec(settings)?.[1]);
+  if (cluster === undefined || node?.runsCtdb !== false) return context;
+  const keys = {
+    hosts: membersOf(cluster).map(clientUrl).join(', '),
+    ca_cert: FILES.ca,
+    cert: FILES.client,
+    netbios_name: cluster.name,
+    expected_cluster_id: clusterIdText(cluster.id),
+    accept_warnings: 'version-bug',
+    ...PROFILES[cluster.profile].config,
+  };
+  const text = Object.entries(keys).map(([key, value]) => `${key} = ${value}\n`);
+  const memberOnly = {
+    endpoint: new URL(clientUrl(node)).host,
+    configFile: new ConfigFile(FILES.installed, Buffer.from(text.join(''))),
+  };
+  return { ...context, memberOnly };
 }

@@ -1,4 +1,4 @@
-import type { CommandOutcome, RunCommand } from '../base/command.ts';
+import type { RunCommand } from '../base/command.ts';
 import { outputOf, runCtdb } from './tool.ts';
 
 /** The tunables that matter to the lock, with CTDB's names and defaults (ctdb-tunables(7)). Times are in seconds. */
@@ -11,14 +11,9 @@ export const DEFAULT_TUNABLES = {
 };
 export type Tunables = Readonly<typeof DEFAULT_TUNABLES>;
 
-/** The tunables of the running ctdbd; undefined when it does not answer. */
-export async function readTunables(run: RunCommand, timeoutMs?: number): Promise<Tunables | undefined> {
-  return tunablesOf(await runCtdb(run, ['listvars'], timeoutMs));
-}
-
-/** Reads the outcome of `ctdb listvars`. */
-export function tunablesOf(outcome: CommandOutcome): Tunables | undefined {
-  const text = outputOf(outcome);
+/** The tunables of the running ctdbd, by default this node's; undefined when it does not answer. */
+export async function readTunables(run: RunCommand, pnn?: number): Promise<Tunables | undefined> {
+  const text = outputOf(await runCtdb(run, [...(pnn === undefined ? [] : ['-n', String(pnn)]), 'listvars']));
   return text === undefined ? undefined : parseTunables(text);
 }
 

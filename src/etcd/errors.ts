@@ -11,7 +11,7 @@ const DNS = 'check the name servers in /etc/resolv.conf, or put the host into /e
 const LOGIN = 'set username and password_file, or use a client certificate whose CN is an etcd user';
 const GRANT = 'grant it: etcdctl role grant-permission --prefix=true ROLE readwrite DIRECTORY';
 const LARGE = "delete the large key in the lock's directory";
-const MAJORITY = 'check that most members run and reach each other';
+export const MAJORITY = 'check that most members run, and reach each other on their peer port, usually 2380';
 const PROTOCOL = 'check that protocol is what the member speaks, http or https';
 
 const REFUSED = 'the member requires a client certificate, or another one ($1)';
@@ -31,7 +31,13 @@ export const MEANINGS: readonly Row[] = [
   [/not leader|leader changed/, 'noLeader', 'etcd-election', 'the raft leader has changed'],
   [/not a primary lessor|proposal dropped/, 'noLeader', 'etcd-election', 'the raft leader has changed'],
   [/etcdserver: request timed out/, 'timeout', 'net-silent'],
-  [/context deadline exceeded/, 'timeout', 'etcd-others', 'the other members do not answer this one'],
+  [
+    /context deadline exceeded/,
+    'timeout',
+    'etcd-others',
+    'the other members do not answer this one',
+    MAJORITY,
+  ],
   [/not supported for learner/, 'unavailable', 'etcd-learner', 'the member is a learner, which cannot vote'],
   [/space exceeded/, 'noSpace', 'etcd-full', "etcd's database is full (alarm NOSPACE)", CHECK],
   [/corrupt cluster/, 'rejected', 'etcd-corrupt', "etcd's data is corrupt (alarm CORRUPT)", CHECK],

@@ -3,7 +3,7 @@ import type { Diagnostic } from '../base/diagnostic.ts';
 import { asDiagnostic, DiagnosticError } from '../base/errors.ts';
 import { readFileInTime } from '../base/read-file.ts';
 import type { Config } from '../config/config.ts';
-import { type ConfigChoice, loadConfig } from '../config/loader.ts';
+import { type ConfigChoice, loadConfig, type LoadedConfig, makeConfig } from '../config/loader.ts';
 import { findLockName, nameInSmbConf } from '../config/lock-name.ts';
 import { ctdbFile } from '../ctdb/paths.ts';
 import { lockDirectory } from '../lock/lock-key.ts';
@@ -30,8 +30,15 @@ export interface ConfigFacts {
 
 const LARGEST_SMB_CONF_BYTES = 1_048_576;
 
-export async function inspectConfig(choice: ConfigChoice, { env, run }: System): Promise<ConfigFacts> {
-  const loaded = await loadConfig(choice, ctdbFile(env, 'etcd')).catch(asDiagnostic);
+/** @throws {ConfigError} */
+export async function readConfig(choice: ConfigChoice, { env, memberOnly }: System): Promise<LoadedConfig> {
+  if (memberOnly === undefined) return loadConfig(choice, ctdbFile(env, 'etcd'));
+  return { config: makeConfig(memberOnly.configFile, choice), warnings: [], notes: [] };
+}
+
+export async function inspectConfig(choice: ConfigChoice, system: System): Promise<ConfigFacts> {
+  const { env, run } = system;
+  const loaded = await readConfig(choice, system).catch(asDiagnostic);
   if (loaded instanceof DiagnosticError) return { configFailure: loaded };
   const { config, warnings, notes } = loaded;
   const name = await findLockName(config, run).catch(asDiagnostic);
@@ -55,7 +62,8 @@ async function writableFiles({ file, tls, login }: Config): Promise<string[]> {
   const paths = [file, tls.caFile, tls.certFile, tls.keyFile, tls.keyPasswordFile, login?.passwordFile];
   const writable = [];
   for (const path of new Set(paths.filter((one) => one !== undefined))) {
-    const { mode, gid } = await stat(path);
+    // A file that is missing is reported where it is read.
+    const { mode = 0, gid } = (await stat(path).catch(() => undefined)) ?? {};
     if ((mode & 0o002) !== 0 || ((mode & 0o020) !== 0 && gid !== 0)) writable.push(path);
   }
   return writable;

@@ -15,6 +15,13 @@ import { loadTls } from './tls/tls-files.ts';
 // In milliseconds. A member that works needs a few round trips.
 const TIMEOUT_MS = 2_000;
 
+/** etcd listens from its start, and answers no client until it has had a quorum. A stalled process looks the same. */
+export const WAITS_FOR_PEERS: Diagnostic = {
+  id: 'net-silent',
+  message: 'the member accepts connections and answers none: it waits for its peers, or is stalled',
+  remedy: 'start or join the other members, and open their peer port between them, usually 2380',
+};
+
 /** How far a connection came. */
 interface Attempt {
   /** What it was doing at the end; `done` when the member has answered in HTTP/2. */
@@ -104,7 +111,7 @@ export async function explainConnection(endpoint: Endpoint, tls: TlsConfig): Pro
   if (!endpoint.secure) {
     const { at, error } = await attempt(endpoint, undefined);
     if (at === 'tcp') return explainRefusal(endpoint.host, error);
-    if (error?.name === 'AbortError') return undefined; // silent, which the helper says too
+    if (error?.name === 'AbortError') return WAITS_FOR_PEERS;
     const { sent } = at === 'done' ? { sent: [] } : await attempt(endpoint, { rejectUnauthorized: false });
     return sent.length === 0
       ? undefined
@@ -138,7 +145,7 @@ async function explainTls(endpoint: Endpoint, tls: TlsConfig): Promise<Diagnosti
   const { at, error } = await attempt(endpoint, options);
   if (at === 'done') return undefined;
   if (at === 'tcp') return explainRefusal(endpoint.host, error);
-  if (error?.name === 'AbortError') return undefined; // silent, which the helper says too
+  if (error?.name === 'AbortError') return WAITS_FOR_PEERS;
   const text = errorText(error);
   const alert = /\balert ([a-z ]+?)\s*:/.exec(text)?.[1];
   if (alert !== undefined)

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { asDiagnostic } from '../base/errors.ts';
 import { askCtdbConfig, type CtdbConf } from '../ctdb/conf.ts';
+import { isDown, type NoAnswer, noAnswerOf } from '../ctdb/daemon.ts';
 import { type NodeRole, readLeaderRoles } from '../ctdb/leader-role.ts';
 import { type CtdbLeader, ctdbLeader } from '../ctdb/leader.ts';
 import { helperConfigPath, type LockString, parseLockString } from '../ctdb/lock-string.ts';
@@ -11,6 +12,8 @@ import { outputOf, runCtdb } from '../ctdb/tool.ts';
 import { readTunablesFiles } from '../ctdb/tunables-files.ts';
 import { readTunables, type Tunables } from '../ctdb/tunables.ts';
 import type { ConfigFacts } from './config.ts';
+import { type CtdbService, inspectService } from './ctdb-service.ts';
+import { type FenceProcess, findFence } from './fence.ts';
 import type { HolderFacts } from './holder.ts';
 import { nameLock } from './lock.ts';
 import type { System } from './system.ts';
@@ -28,14 +31,21 @@ export interface CtdbFacts {
   readonly program?: ProgramKind | undefined;
   /** The file that CTDB's helper reads, when it is not the inspected one, and the lock that it names. */
   readonly otherConfig?: { readonly path: string; readonly directory: string | Diagnostic } | undefined;
-  /** Undefined when ctdb.conf sets no lock. */
-  readonly daemon?:
-    { readonly state: 'stopped' | 'hung' } | { readonly state: 'running'; readonly lock: string };
+  /** Undefined for a user who may not read ctdb.conf. */
+  readonly daemon?: NoAnswer | { readonly state: 'running'; readonly lock: string };
+  /** Read only while ctdbd does not run. */
+  readonly service?: CtdbService | undefined;
   /** Read only while another host holds the lock. */
   readonly leader?: CtdbLeader | undefined;
-  /** Those of the running ctdbd, or else those in its files. */
+  /** Those of the running ctdbd, or else those in its files. Undefined when they cannot be read. */
   readonly tunables?: Tunables | undefined;
+  readonly areTunablesUnknown?: boolean;
+  readonly fence?: FenceProcess | undefined;
   readonly roles?: readonly NodeRole[] | undefined;
+  /** ctdbd runs, and does not show its nodes. */
+  readonly areNodesUnknown?: boolean;
+  /** The other connected nodes, with their tunables if they answer. */
+  readonly peers?: readonly { readonly pnn: number; readonly tunables: Tunables | undefined }[];
 }
 
 export async function inspectCtdb(
@@ -45,31 +55,55 @@ export async function inspectCtdb(
 ): Promise<CtdbFacts> {
   const { run, host } = system;
   const lockString = parseLockString(conf.lock);
-  if (conf.unread !== undefined || conf.refused !== undefined) return { conf, lockString };
-  if (conf.lock === '')
-    return { conf, lockString, complaints: (await askCtdbConfig(run, 'validate'))?.complaints };
-  const outcome = await runCtdb(run, ['getreclock']);
-  const lock = outputOf(outcome);
+  if (conf.unread?.why === 'forbidden') return { conf, lockString };
+  const isUnset = conf.unread === undefined && conf.refused === undefined && conf.lock === '';
   const isHeldElsewhere = (view?.contenders[0]?.record?.host ?? host.hostName) !== host.hostName;
-  const isRunning = lock !== undefined;
-  const [leader, tunables, roles] = await Promise.all([
-    isRunning && isHeldElsewhere ? ctdbLeader(run) : undefined,
-    isRunning ? readTunables(run) : readTunablesFiles(run, system.env),
-    isRunning ? readLeaderRoles(run) : undefined,
-  ]);
+  const daemon = await inspectDaemon(conf, isHeldElsewhere, system);
   return {
     conf,
     lockString,
+    complaints: isUnset ? (await askCtdbConfig(run, 'validate'))?.complaints : undefined,
     program: lockString.kind === 'file' ? undefined : await inspectProgram(lockString.program),
     otherConfig: await inspectOtherConfig(lockString, config?.file, system),
-    daemon:
-      lock === undefined
-        ? { state: outcome.kind === 'timeout' ? 'hung' : 'stopped' }
-        : { state: 'running', lock },
-    leader,
-    tunables,
-    roles,
+    ...daemon,
   };
+}
+
+/** ctdbd is asked whatever ctdb.conf says: it goes on with what it has read at its start. */
+async function inspectDaemon(
+  conf: CtdbConf,
+  asksLeader: boolean,
+  system: System,
+): Promise<Partial<CtdbFacts>> {
+  const { run, env } = system;
+  const outcome = await runCtdb(run, ['getreclock']);
+  const lock = outputOf(outcome);
+  if (lock === undefined) {
+    const daemon = noAnswerOf(outcome);
+    if (conf.unread !== undefined) return { daemon };
+    const [tunables, service, fence] = await Promise.all([
+      readTunablesFiles(run, env),
+      isDown(daemon) ? inspectService(conf.path, system) : undefined,
+      daemon.state === 'unknown' ? findFence(run) : undefined,
+    ]);
+    return { daemon, tunables, areTunablesUnknown: tunables === undefined, service, fence };
+  }
+  const [leader, tunables, fence, roles] = await Promise.all([
+    asksLeader ? ctdbLeader(run) : undefined,
+    readTunables(run),
+    findFence(run),
+    readLeaderRoles(run),
+  ]);
+  const peers = await Promise.all(
+    (roles ?? [])
+      .filter(({ isThisNode, isDisconnected }) => !isThisNode && !isDisconnected)
+      .map(async ({ pnn }) => ({
+        pnn,
+        tunables: await readTunables(run, pnn),
+      })),
+  );
+  const unknown = { areTunablesUnknown: tunables === undefined, areNodesUnknown: roles === undefined };
+  return { daemon: { state: 'running', lock }, leader, tunables, fence, roles, peers, ...unknown };
 }
 
 async function inspectOtherConfig(

@@ -50,6 +50,8 @@ export interface Facts extends ConfigFacts, HolderFacts {
   pythonLock?: Diagnostic | undefined;
   /** Whether the other nodes reach the same etcd. */
   sharing?: Awaited<ReturnType<typeof isShared>>;
+  /** The endpoint of this machine's member, if the machine runs no CTDB. */
+  ownMember?: string | undefined;
   ctdb?: CtdbFacts;
   overriddenBase?: System['overriddenBase'];
   selinux?: SelinuxFacts | undefined;
@@ -71,6 +73,7 @@ export async function gatherFacts(
 ): Promise<void> {
   const { clock, env, run } = system;
   const conf = await readCtdbConf(run, env);
+  facts.ownMember = system.memberOnly?.endpoint;
   Object.assign(facts, await inspectConfig(withLockString(choice, conf.lock, env), system));
   const { config, name, directory } = facts;
   if (config !== undefined && name !== undefined && directory !== undefined) {
@@ -82,6 +85,7 @@ export async function gatherFacts(
         lock.members.close();
       });
   }
+  if (system.memberOnly !== undefined) return;
   options.onStep?.('node');
   facts.overriddenBase = system.overriddenBase;
   facts.ctdb = await inspectCtdb(conf, facts, system);

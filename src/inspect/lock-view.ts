@@ -5,6 +5,7 @@ import { EtcdError } from '../base/errors.ts';
 import { parseHolder, type HolderRecord } from '../lock/holder-record.ts';
 import type { RunCommand } from '../base/command.ts';
 import { ownPnn, pnnOfHost } from '../ctdb/leader.ts';
+import { isDying } from '../lock/contention.ts';
 import type { LocalHost } from '../lock/local-host.ts';
 import type { Members } from '../cluster/members.ts';
 
@@ -99,14 +100,9 @@ export async function withPnn(view: LockView, ownHost: string, run: RunCommand):
   return { ...view, contenders: [{ ...holder, record: { ...holder.record, pnn } }, ...others] };
 }
 
-/** The least time since the lease was renewed. It can be a second more, because etcd rounds down what remains. */
-export function renewalAgeMs({ grantedTtlMs, remainingMs }: LeaseTime): number {
-  return Math.max(0, grantedTtlMs - remainingMs - 1_000);
-}
-
-/** True when a helper's renewal is at least a second late. A healthy one takes milliseconds. */
+/** True when a helper has missed its renewals, by the rule by which a contender waits for its lease to expire. */
 export function isRenewalOverdue({ lease, record }: Contender): boolean {
-  return lease !== null && record !== null && renewalAgeMs(lease) >= record.refreshMs + 1_000;
+  return lease !== null && record !== null && isDying(lease, record);
 }
 
 /** True when the holder is a helper on this host whose process has exited. */

@@ -1,9 +1,9 @@
 import type { Clock } from '../base/clock.ts';
 import type { System } from './system.ts';
 import type { Config } from '../config/config.ts';
-import { type ConfigChoice, loadConfig } from '../config/loader.ts';
+import type { ConfigChoice } from '../config/loader.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
-import { ctdbFile } from '../ctdb/paths.ts';
+import { readConfig } from './config.ts';
 import type { AdminMember } from '../etcd/admin.ts';
 import { makeAdminMembers } from '../etcd/admin-client.ts';
 import { findLockName } from '../config/lock-name.ts';
@@ -52,7 +52,7 @@ export async function nameLock(
   choice: ConfigChoice,
   system: System,
 ): Promise<Pick<Lock, 'config' | 'name' | 'directory'> & { readonly warnings: readonly Diagnostic[] }> {
-  const { config, warnings } = await loadConfig(choice, ctdbFile(system.env, 'etcd'));
+  const { config, warnings } = await readConfig(choice, system);
   const name = await findLockName(config, system.run);
   return { config, name, directory: lockDirectory(config.lockPrefix, config.locksDir, name), warnings };
 }

@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../base/clock.ts';
 import type { RunCommand } from '../base/command.ts';
+import type { ConfigFile } from '../config/file.ts';
 import type { Installation } from '../ctdb/installation.ts';
 import type { LocalHost } from '../lock/local-host.ts';
 
@@ -13,4 +14,13 @@ export interface System extends Installation {
   readonly clock: Clock;
   readonly host: LocalHost;
   readonly run: RunCommand;
+  readonly memberOnly?: MemberOnly | undefined;
+}
+
+/** A machine that runs an etcd member and no CTDB. */
+export interface MemberOnly {
+  /** Its member, as `host:port`. */
+  readonly endpoint: string;
+  /** Takes the place of the helper's file, which the machine does not have. */
+  readonly configFile: ConfigFile;
 }

@@ -35,7 +35,10 @@ export interface ContentionTools {
  * The shortest time since the last renewal of the holder's lease, computed from the time that it has left. A lease that
  * etcd does not know any more was renewed at least a whole TTL ago.
  */
-function sinceRenewalMs(left: TimeToLiveAnswer, record: HolderRecord): number {
+export function sinceRenewalMs(
+  left: Omit<TimeToLiveAnswer, 'header'>,
+  record: Pick<HolderRecord, 'ttlMs'>,
+): number {
   if (left.remainingMs < 0) return record.ttlMs;
   return left.grantedTtlMs - left.remainingMs - TTL_STEP_MS;
 }
@@ -44,7 +47,7 @@ function sinceRenewalMs(left: TimeToLiveAnswer, record: HolderRecord): number {
  * True when the holder has missed more than one renewal. A holder that asks several members one after the other for one
  * renewal is less late than that.
  */
-function isDying(left: TimeToLiveAnswer, record: HolderRecord): boolean {
+export function isDying(left: Omit<TimeToLiveAnswer, 'header'>, record: HolderRecord): boolean {
   return sinceRenewalMs(left, record) >= Math.max(2 * record.refreshMs, record.refreshMs + 1_000);
 }
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { readFenceState } from '../../src/ctdb/fence-probe.ts';
+import { readNodeState } from '../../src/ctdb/node-state.ts';
 import { spawnTied } from '../support/processes.ts';
 import { waitFor, within } from '../support/wait.ts';
 import { followerIsCutOff, halfCut, leaderIsCutOff, stopsOf } from './support/scripts.ts';
@@ -13,7 +13,7 @@ import { stage } from './support/stage.ts';
 import { BANNED, GIVEN_UP, RECOVERED } from './support/log.ts';
 
 const fenceStateOf = (node) =>
-  readFenceState(async (command, args) => {
+  readNodeState(async (command, args) => {
     const { status, ...output } = await node.run(command, args);
     return { kind: 'exited', code: status, ...output };
   });

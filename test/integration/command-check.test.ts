@@ -14,7 +14,9 @@ import { addLogins, ROOT } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { pageBlock } from '../support/page-blocks.ts';
+import { freePort } from '../support/ports.ts';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
+import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** The findings, each of which has an entry in the failure guide, and a remedy when it is a warning or a problem. */
@@ -36,7 +38,7 @@ const DIRECTORY = '/_locks/_ctdb/CHECK/';
 const ON = (cluster) => ({ hosts: cluster.hosts, netbios_name: 'CHECK' });
 
 for (const release of ETCD_RELEASES) {
-  test(`etcd ${release} has no problem`, async () => {
+  test(`etcd ${release} has no problem [real time]`, async () => {
     await using cluster = await EtcdCluster.start({ release });
     const json = await check(await CheckedNode.make(ON(cluster)));
     assert.notEqual(json.verdict, 'broken', JSON.stringify(json.results));
@@ -108,6 +110,17 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     assert.deepEqual([spare(all), spare(one)], ['1', '0']);
   });
 
+  test('members that only this node cannot reach are not called too few', async () => {
+    const hosts = [
+      cluster.member(0).endpoint,
+      `127.0.0.1:${await freePort()}`,
+      `127.0.0.1:${await freePort()}`,
+    ];
+    const json = await check(await CheckedNode.make({ ...ON(cluster), hosts: hosts.join() }));
+    assert.equal(json.verdict, 'warnings');
+    assert.match(withId(json, 'members-few')[0].text, /^1 of 3 .* has a quorum/);
+  });
+
   test("the Python helper's lock in API v2 is a warning, also of status", async () => {
     const node = await CheckedNode.make(ON(cluster));
     const url = `http://${cluster.member(0).endpoint}/v2/keys${DIRECTORY}1`;
@@ -153,7 +166,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     node.programs.ctdb = (args) => (args.includes('getreclock') ? `${line}\n` : '0\n');
     assert.deepEqual(verdictsOf(await check(node), 'ctdb-rival'), ['problem']);
     node.programs.ctdb = (args) => (args.includes('getreclock') ? `${line}\n` : 'UNKNOWN\n');
-    assert.deepEqual(verdictsOf(await check(node), 'ctdb-leaderless'), ['warning']);
+    assert.deepEqual(verdictsOf(await check(node), 'ctdb-leaderless'), ['problem']);
     await bench.hold();
     const json = await check(node);
     assert.deepEqual([verdictsOf(json, 'ctdb-rival'), verdictsOf(json, 'holder-ttl')], [[], ['warning']]);
@@ -316,7 +329,11 @@ void describe('a cluster with TLS and logins', () => {
   ]) {
     test(`broken: ${what}; said: ${id ?? 'all is well'}`, async () => {
       const json = await check(
-        await CheckedNode.make({ ...sound, accept_warnings: 'version-bug', ...settings() }),
+        await CheckedNode.make({
+          ...sound,
+          accept_warnings: ['version-bug', ...SLOWNESS_IDS].join(),
+          ...settings(),
+        }),
       );
       const problems = json.results.filter(({ verdict }) => verdict === 'problem');
       if (id === undefined) {

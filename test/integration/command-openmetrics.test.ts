@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { runAdmin } from '../support/admin-command.ts';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
@@ -41,6 +42,20 @@ function valueOf({ families }, name, labels = {}) {
   );
   assert.ok(found.length <= 1, `${found.length} samples of ${name}`);
   return found[0]?.value;
+}
+
+/** A process that only has that name in /proc. test/ctdb/check.test.ts has the real ones. */
+async function processNamed(bench, name, env = {}) {
+  const child = spawnTied(join(await bench.script(name, 'read -r _'), name), [], {
+    env: { ...process.env, ...env },
+  });
+  await waitFor(`${name} runs`, () => readFileSync(`/proc/${child.pid}/comm`, 'latin1') === `${name}\n`);
+  return { pid: child.pid, [Symbol.dispose]: () => child.kill('SIGKILL') };
+}
+
+async function toolFor(bench, ctdbd, runState = 'RUNNING') {
+  const answers = `case $* in *getpid) echo ${ctdbd.pid} ;; *runstate) echo ${runState} ;; *) echo 5 ;; esac`;
+  return { PATH: `${await bench.script('ctdb', answers)}:/usr/bin:/bin` };
 }
 
 void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEUS, () => {
@@ -99,7 +114,7 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
   test('tells when each certificate ends, also of a member that is not trusted', async () => {
     await using bench = await LockBench.make(cluster, settings);
     const read = await metrics(bench);
-    const { stdout } = await runAdmin(['check', '--plugin'], bench.environment);
+    const { stdout } = await runAdmin(['check', '--plugin', '--timeout', '60'], bench.environment);
     assert.match(stdout, /\bcert .*client.*, [45] days left; renew .* tls_days=[45];14:;0: /);
     // It is not trusted because of its name.
     await bench.configure({ ...settings, hosts: cluster.hosts, netbios_name: 'X', server_name: 'other' });
@@ -160,10 +175,29 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
     await holder.release();
   });
 
+  test(
+    'tells whether the fence of this ctdbd runs',
+    { skip: process.getuid() !== 0 && 'needs root' },
+    async () => {
+      await using bench = await LockBench.make(cluster, settings);
+      using ctdbd = await processNamed(bench, 'ctdbd');
+      const running = async (...tool) =>
+        valueOf(await metrics(bench, await toolFor(bench, ...tool)), 'fence_running');
+      using strangersFence = await processNamed(bench, FENCE_TITLE, { CTDBD: '1' });
+      assert.equal(await running(ctdbd), 0);
+      assert.equal(await running(ctdbd, 'FIRST_RECOVERY'), undefined);
+      assert.equal(await running(strangersFence), undefined); // as where /proc does not show ctdbd
+      using fence = await processNamed(bench, FENCE_TITLE, { CTDBD: ctdbd.pid });
+      assert.equal(await running(ctdbd), 1);
+      process.kill(fence.pid, 'SIGSTOP');
+      assert.equal(await running(ctdbd), 0);
+    },
+  );
+
   test('docs/operations.md lists every metric with its meaning, and no other', async () => {
     await using bench = await LockBench.make(cluster, settings);
-    const bin = await bench.script('ctdb', 'echo 5');
-    const env = { ...bench.environment, PATH: `${bin}:/usr/bin:/bin` };
+    using ctdbd = await processNamed(bench, 'ctdbd');
+    const env = { ...bench.environment, ...(await toolFor(bench, ctdbd)) };
     const holder = await bench.hold();
     const { stdout } = await runAdmin(['status', '--openmetrics'], env);
     await holder.release();

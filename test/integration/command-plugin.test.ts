@@ -11,6 +11,7 @@ import { counterOf } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { run } from '../support/processes.ts';
+import { assertWithin, AT_ONCE_MS, SLOWNESS_IDS } from '../support/real-time.ts';
 
 /** `label=value[unit];warning;critical;lowest;highest` (Monitoring Plugins Development Guidelines). */
 const NUMBER = /^[a-z_]+=-?\d+(\.\d+)?(s|B)?(;-?\d*(\.\d+)?:?){0,4}$/;
@@ -18,7 +19,7 @@ const NUMBER = /^[a-z_]+=-?\d+(\.\d+)?(s|B)?(;-?\d*(\.\d+)?:?){0,4}$/;
 /** Runs it, again where other tests made the members slow, and takes the line apart as Icinga does. */
 async function plugin(bench, ...args) {
   const { status, stdout, stderr } = await runAdmin(['check', '--plugin', ...args], bench.environment);
-  if (stdout.includes('[connect-slow]')) return plugin(bench, ...args);
+  if (SLOWNESS_IDS.some((id) => stdout.includes(`[${id}]`))) return plugin(bench, ...args);
   assert.equal(stderr, '');
   assert.match(stdout, /^CTDB LOCK (OK|WARNING|CRITICAL|UNKNOWN) - [^|\n]*( \| [^|\n]+)?\n$/);
   assert.ok(stdout.length < 1_000, `${stdout.length} bytes`);
@@ -53,7 +54,7 @@ void describe('check --plugin, on three members', needsRelease('3.5-forky'), () 
     await holder.release();
   });
 
-  test('writes no entry into the raft log, and takes no lease, where check does both', async (t) => {
+  test('writes no entry into the raft log, and takes no lease, where check does both [real time]', async (t) => {
     await using bench = await LockBench.make(cluster);
     const applied = () => counterOf(cluster, 'etcd_server_proposals_applied_total');
     const cost = async (args) => {
@@ -151,7 +152,7 @@ void describe('check --plugin, on three members', needsRelease('3.5-forky'), () 
     }
   });
 
-  test('keeps its time limit, and says that it did not get to an end', async () => {
+  test('keeps its time limit, and says that it did not get to an end [real time]', async () => {
     const silent = createServer(() => undefined);
     await new Promise((resolve) => silent.listen(0, '127.0.0.1', resolve));
     const { port } = silent.address();
@@ -163,6 +164,6 @@ void describe('check --plugin, on three members', needsRelease('3.5-forky'), () 
     silent.close();
     assert.equal(said.status, 3);
     assert.match(said.text, /^CTDB LOCK UNKNOWN - no result within 1 s; 1 of 2 members answer$/);
-    assert.ok(tookMs < 3_000, `${tookMs} ms`);
+    assertWithin(1_000 + AT_ONCE_MS, tookMs);
   });
 });

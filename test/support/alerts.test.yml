@@ -16,8 +16,12 @@ tests:
       - { series: 'ctdb_etcd_lock_certificate_expiry_timestamp_seconds{kind="cert"}', values: 2000000x30 }
       - { series: 'ctdb_etcd_lock_ctdb_leader_agrees{job="node",instance="fs1"}', values: 1x30 }
       - { series: 'ctdb_etcd_lock_fencing_revision{job="node",instance="fs1"}', values: 7x10 9x20 }
+      - { series: 'ctdb_etcd_lock_ctdb_up{instance="fs1"}', values: 1x17 0x3 1x10 }
+      - { series: 'ctdb_etcd_lock_fence_running{instance="fs1"}', values: 1x19 0 1x10 }
     alert_rule_test:
       - { eval_time: 20m, alertname: CtdbLockFree }
+      - { eval_time: 20m, alertname: CtdbNotAnswering }
+      - { eval_time: 20m, alertname: CtdbFenceNotRunning }
       - { eval_time: 20m, alertname: CtdbLockNotRenewed }
       - { eval_time: 20m, alertname: CtdbLockUnknown }
       - { eval_time: 20m, alertname: CtdbLockMemberUnreachable }
@@ -50,6 +54,8 @@ tests:
         }
       - { series: 'ctdb_etcd_lock_ctdb_leader_agrees{job="node",instance="fs1"}', values: 0x30 }
       - { series: 'ctdb_etcd_lock_fencing_revision{job="node",instance="fs1"}', values: 0+1x30 }
+      - { series: 'ctdb_etcd_lock_ctdb_up{instance="fs2"}', values: 0x30 }
+      - { series: 'ctdb_etcd_lock_fence_running{instance="fs1"}', values: 0x30 }
       - {
           series: 'node_textfile_mtime_seconds{instance="fs1",file="/var/lib/prometheus/node-exporter/ctdb_etcd_lock.prom"}',
           values: 0x30,
@@ -130,3 +136,17 @@ tests:
             exp_annotations:
               summary: 'fs1 has not updated the cluster lock metrics for 10 minutes'
               description: Check ctdb-etcd-lock-metrics.timer, or whatever runs "ctdb_etcd_lock status --openmetrics".
+      - eval_time: 20m
+        alertname: CtdbFenceNotRunning
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: fs1 }
+            exp_annotations:
+              summary: The fence does not run on fs1
+              description: The node can lose writes when it is cut off. Run "ctdb_etcd_lock check" there.
+      - eval_time: 20m
+        alertname: CtdbNotAnswering
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: fs2 }
+            exp_annotations:
+              summary: CTDB on fs2 is down, or cannot be asked
+              description: If it is down, the next outage of etcd stops the other nodes. Run "ctdb_etcd_lock check" there.

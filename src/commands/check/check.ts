@@ -1,9 +1,11 @@
 /** `check` has three steps: `inspect/` gathers facts, `checklist.ts` judges them, `report.ts` or `plugin.ts` prints. */
 import { sleepUntil } from '../../base/clock.ts';
+import { asDiagnostic, DiagnosticError } from '../../base/errors.ts';
 import { paint } from '../../cli/output.ts';
 import { type Args, choiceOf } from '../../cli/table.ts';
-import { type Facts, gatherFacts } from '../../inspect/facts.ts';
+import { type Facts, gatherFacts, type InspectionOptions } from '../../inspect/facts.ts';
 import { type CommandContext, type CommandStatus, unlessInterrupted } from '../context.ts';
+import { withMemberOnly } from '../joined.ts';
 import { runChecks } from './checklist.ts';
 import { statusOf } from './finding.ts';
 import { pluginResult } from './plugin.ts';
@@ -25,6 +27,17 @@ export function run(args: Args<'check'>, context: CommandContext): Promise<Comma
     : unlessInterrupted(asReport(facts, args, context), context);
 }
 
+async function gather(
+  facts: Facts,
+  options: Args<'check'>['options'],
+  context: CommandContext,
+  how: InspectionOptions,
+): Promise<void> {
+  const system = await withMemberOnly(context, options.config).catch(asDiagnostic);
+  if (system instanceof DiagnosticError) Object.assign(facts, { configFailure: system });
+  else await gatherFacts(facts, choiceOf(options), system, how);
+}
+
 async function asReport(
   facts: Facts,
   { options }: Args<'check'>,
@@ -34,7 +47,7 @@ async function asReport(
   const showProgress = (text: string): void => {
     if (err.isTerminal && !options.json && !options.brief) err.write(`\r\u001b[K${text}`);
   };
-  await gatherFacts(facts, choiceOf(options), context, {
+  await gather(facts, options, context, {
     isReadOnly: false,
     onStep: (step) => {
       showProgress(paint(err, 'dim', `${STEPS[step]} ...`));
@@ -58,7 +71,7 @@ async function asPlugin(
   const startedAtMs = clock.now();
   const timer = new AbortController();
   const isComplete = await Promise.race([
-    gatherFacts(facts, choiceOf(options), context, { isReadOnly: true }).then(() => true),
+    gather(facts, options, context, { isReadOnly: true }).then(() => true),
     sleepUntil(clock, startedAtMs + timeoutMs, timer.signal).then(() => false),
   ]);
   timer.abort();

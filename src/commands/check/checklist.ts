@@ -6,9 +6,11 @@ import * as ctdb from './checks/ctdb.ts';
 import * as database from './checks/database.ts';
 import * as endpoints from './checks/endpoints.ts';
 import * as failover from './checks/failover.ts';
+import * as fence from './checks/fence.ts';
 import * as holder from './checks/holder.ts';
 import * as lease from './checks/lease.ts';
 import * as lockString from './checks/lock-string.ts';
+import * as nodes from './checks/nodes.ts';
 import * as selinux from './checks/selinux.ts';
 import * as store from './checks/store.ts';
 import * as versions from './checks/versions.ts';
@@ -45,18 +47,23 @@ const CHECKS: readonly Check[] = [
   ctdb.checkLeaderTimeout,
   ctdb.checkDaemon,
   ctdb.checkLeader,
-  failover.checkLeaderRoles,
+  nodes.checkNodes,
+  nodes.checkLeaderRoles,
   failover.checkOutage,
   failover.checkKeepalive,
   failover.checkEtcdOutage,
-  failover.checkFencing,
+  fence.checkFenceRuns,
+  fence.checkFenceSettings,
+  fence.checkSameKeepalive,
+  fence.checkAddressesDropped,
   selinux.checkSelinux,
 ];
 
 /** A warning that `accept_warnings` lists becomes a note. A problem stays one, whatever its identifier. */
 export function runChecks(facts: Facts): Finding[] {
   const accepted = facts.config?.acceptWarnings ?? [];
-  return CHECKS.flatMap((check) => [...check(facts)]).map((finding) =>
+  const findings = CHECKS.flatMap((check) => [...check(facts)]);
+  return certificates.withRenewalByInit(findings, facts).map((finding) =>
     finding.verdict === 'warning' && accepted.includes(finding.id)
       ? {
           ...finding,

@@ -36,11 +36,11 @@ export const note = (id: string, message: string, endpoint = ''): Finding =>
 
 export const detail = (id: string, message: string): Finding => ({ ...note(id, message), isDetail: true });
 
-/** The lock works, but something needs attention. */
+/** Something needs attention, and does not keep this node from taking the lock. */
 export const warning = (id: string, message: string, remedy: string, endpoint = ''): Finding =>
   finding('warning', { id, message, remedy, endpoint });
 
-/** The lock would not work, or not on every node. It must be fixed before CTDB starts. */
+/** The lock does not work or would not, or not on every node. */
 export const problem = (id: string, message: string, remedy: string, endpoint = ''): Finding =>
   finding('problem', { id, message, remedy, endpoint });
 

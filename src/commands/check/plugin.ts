@@ -25,13 +25,22 @@ export function pluginLine(status: CommandStatus, text: string, numbers: readonl
   return `${line}${numbers.length === 0 ? '' : ` | ${numbers.join(' ')}`}\n`;
 }
 
-/** The state is unknown after a timeout, and for a user who may not read the configuration or a file that it names. */
+const UNKNOWNS = ['ctdb-unknown', 'fence-unknown'];
+
+/**
+ * The state is unknown after a timeout, for a user who may not read the configuration or a file that it names, and when
+ * all that needs action is something that could not be found out.
+ */
 export function pluginResult(
   facts: Facts,
   findings: readonly Finding[],
   run: PluginRun,
 ): { status: CommandStatus; line: string } {
-  const known = findings.some(({ id }) => id === 'conf-permission') ? 3 : statusOf(findings);
+  const urgent = findings.filter(needsAction);
+  const isUnknown =
+    urgent.some(({ id }) => id === 'conf-permission') ||
+    (urgent.length > 0 && urgent.every(({ id }) => UNKNOWNS.includes(id)));
+  const known = isUnknown ? 3 : statusOf(findings);
   // A problem that was found before the timeout is still reported as a problem.
   const status = run.isComplete || known === 2 ? known : 3;
   const late = run.isComplete ? '' : `no result within ${run.timeoutMs / 1_000} s`;
@@ -41,7 +50,7 @@ export function pluginResult(
 
 /**
  * The texts of problems, then of warnings, those about bugs of etcd last: they stay until etcd is upgraded, and must not
- * take the room of what is new. Without any, the text names the holder of the lock.
+ * take the room of what is new. Without any, the text names the holder of the lock, and the fence.
  */
 function textsOf(findings: readonly Finding[], facts: Facts): string[] {
   const rank = ({ verdict, id }: Finding): number =>
@@ -51,6 +60,7 @@ function textsOf(findings: readonly Finding[], facts: Facts): string[] {
     return [
       holderText(facts),
       `${facts.probes?.length ?? 0} of ${facts.endpoints?.length ?? 0} members answer`,
+      ...findings.filter(({ area }) => area === 'fence').map(({ message }) => message),
     ];
   const texts: string[] = [];
   let length = 0;

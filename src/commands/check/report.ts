@@ -78,6 +78,7 @@ function findingLine(finding: Finding, endpointWidth: number, out: Output): stri
   return `${paint(out, STYLES[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${shown.replace(tag, paint(out, 'dim', tag))}`;
 }
 
+/** With warnings it promises nothing: some say that the lock is not in use, or that something is not known. */
 function summary(findings: readonly Finding[], out: Output): string {
   const counted = (wanted: Verdict): string[] => {
     const count = findings.filter(({ verdict }) => verdict === wanted).length;
@@ -87,6 +88,6 @@ function summary(findings: readonly Finding[], out: Output): string {
   const status = statusOf(findings);
   if (status === 2) return `${paint(out, 'red', 'Not ready')}: ${counts}`;
   return status === 1
-    ? `${paint(out, 'yellow', 'The lock works')}, with ${counts}`
+    ? `${paint(out, 'yellow', 'Needs attention')}: ${counts}`
     : paint(out, 'green', 'All is well');
 }

@@ -2,11 +2,12 @@
 import { sleepUntil } from '../../base/clock.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { NoAnswer } from '../../ctdb/daemon.ts';
-import { readDaemonState } from '../../ctdb/fence-probe.ts';
+import { readRecoveryState } from '../../ctdb/node-state.ts';
 import { type NodeRole, readLeaderRoles } from '../../ctdb/leader-role.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
 import { ctdbVersion, isBefore } from '../../ctdb/version.ts';
 import type { CommandContext } from '../context.ts';
+import { downStateOf } from '../nodes-down.ts';
 
 export type HandoverTools = Pick<CommandContext, 'run' | 'clock' | 'interrupted'>;
 
@@ -28,7 +29,7 @@ export async function untilRecovered(
   timeoutMs = RECOVERY_TIMEOUT_MS,
 ): Promise<boolean> {
   const deadlineMs = clock.now() + timeoutMs;
-  while ((await readDaemonState(run)) !== 'normal') {
+  while ((await readRecoveryState(run)) !== 'normal') {
     if (clock.now() >= deadlineMs || interrupted.aborted) return false;
     await sleepUntil(clock, clock.now() + RECOVERY_POLL_MS, interrupted);
   }
@@ -37,9 +38,8 @@ export async function untilRecovered(
 
 /** Why a node cannot take the lead; undefined when it can. */
 function obstacleOf(node: NodeRole): string | undefined {
-  if (node.isDisconnected) return 'is disconnected';
-  if (node.isBanned) return 'is banned';
-  if (node.isStopped) return 'is stopped';
+  const down = downStateOf(node);
+  if (down !== undefined) return `is ${down}`;
   if (node.isDisabled) return 'is disabled';
   if (node.isUnhealthy) return 'is unhealthy';
   return node.mayLead === true ? undefined : 'has its leader role off';

@@ -1,4 +1,5 @@
 import { clusterIdText } from '../../base/ids.ts';
+import { isDown } from '../../ctdb/daemon.ts';
 import type { CtdbLeader } from '../../ctdb/leader.ts';
 import { type Contender, isHolderDead, leaseText, type LockView } from '../../inspect/lock-view.ts';
 import type { CommandContext } from '../context.ts';
@@ -42,7 +43,7 @@ export function statusJson(view: LockView, leader: CtdbLeader | undefined, conte
     ...(leader !== undefined && {
       ctdb: {
         leader: leader.kind === 'leader' ? leader.pnn : null,
-        runs: leader.kind !== 'silent',
+        runs: leader.kind !== 'silent' || (isDown(leader) ? false : null),
         agrees: agrees(leader, view) ?? null,
       },
     }),

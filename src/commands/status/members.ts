@@ -9,18 +9,26 @@ import {
   type Output,
   paint,
   printable,
+  widthOf,
 } from '../../cli/output.ts';
 import { makeAdminMembers } from '../../etcd/admin-client.ts';
 import type { ListedMember } from '../../etcd/admin.ts';
 import { tryCall } from '../../inspect/call.ts';
+import { explainConnection, WAITS_FOR_PEERS } from '../../inspect/connection.ts';
 import { type Probe, probeEndpoint, roleOf } from '../../inspect/endpoint.ts';
 import type { Lock } from '../../inspect/lock.ts';
 
 /** With the field names of `status --json`. Null is unknown. */
 export type MemberRow = ReturnType<typeof memberRow>;
 
-/** Uses connections of its own: a call that times out closes its connection, and with it the other calls there. */
-export async function readMembers(lock: Lock, clock: Clock): Promise<MemberRow[]> {
+/**
+ * Uses connections of its own: a call that times out closes its connection, and with it the other calls there.
+ * @returns with the rows, the endpoints of the members that seem to wait for their peers
+ */
+export async function readMembers(
+  lock: Lock,
+  clock: Clock,
+): Promise<{ members: MemberRow[]; waiting: string[] }> {
   const found = await Promise.all(
     makeAdminMembers(lock.config, lock.config.endpoints).map(async (member) => {
       // The best of three round trips: meanwhile this process starts ctdb, which delays its own reading.
@@ -28,11 +36,17 @@ export async function readMembers(lock: Lock, clock: Clock): Promise<MemberRow[]
       const list =
         probe instanceof EtcdError ? undefined : await tryCall(clock, (call) => member.listMembers(call));
       member.close();
-      return { probe, listed: list?.members ?? [] };
+      const isSilent = probe instanceof EtcdError && ['timeout', 'unavailable'].includes(probe.kind);
+      const isWaiting =
+        isSilent && (await explainConnection(member.address, lock.config.tls)) === WAITS_FOR_PEERS;
+      return { probe, listed: list?.members ?? [], isWaiting };
     }),
   );
   const all = found.flatMap(({ listed }) => listed);
-  return found.map(({ probe }) => memberRow(probe, all));
+  return {
+    members: found.map(({ probe }) => memberRow(probe, all)),
+    waiting: found.filter(({ isWaiting }) => isWaiting).map(({ probe }) => probe.endpoint),
+  };
 }
 
 export function memberRow(result: Probe | EtcdError, listed: readonly ListedMember[]) {
@@ -62,6 +76,7 @@ function stateOf(result: Probe | EtcdError): 'running' | 'no leader' | 'alarm' |
   return result.alarms?.length ? 'alarm' : 'running';
 }
 
+/** On a narrow terminal, the columns after the state are left out as far as needed. */
 export function memberTable(members: readonly MemberRow[], out: Output): string {
   const header = ['Member', 'Endpoint', 'Role', 'State', 'Version', 'Database', 'Round trip'];
   const rows = members.map((row) => [
@@ -77,5 +92,10 @@ export function memberTable(members: readonly MemberRow[], out: Output): string 
     row.database_bytes === null ? '-' : formatMebibytes(row.database_bytes),
     row.round_trip_ms === null ? '-' : formatLatency(row.round_trip_ms),
   ]);
-  return `${formatColumns([header.map((cell) => paint(out, 'bold', cell)), ...rows]).join('\n')}\n`;
+  const table = [header.map((cell) => paint(out, 'bold', cell)), ...rows];
+  for (let shown = header.length; ; shown -= 1) {
+    const lines = formatColumns(table.map((row) => row.slice(0, shown)));
+    const fits = lines.every((line) => widthOf(line) <= (out.columns ?? Infinity));
+    if (fits || header[shown - 1] === 'State') return `${lines.join('\n')}\n`;
+  }
 }

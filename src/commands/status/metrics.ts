@@ -1,5 +1,6 @@
 import type { CertificateExpiry } from '../../inspect/tls/expiry.ts';
 import type { Probe } from '../../inspect/endpoint.ts';
+import type { FenceProcess } from '../../inspect/fence.ts';
 import type { CtdbLeader } from '../../ctdb/leader.ts';
 import { type LockView, leaseText } from '../../inspect/lock-view.ts';
 import { printable } from '../../cli/output.ts';
@@ -24,6 +25,9 @@ const HELP = {
   fencing_revision: "Fencing token: the create revision of the holder's key.",
   store_revision: 'Current etcd revision.',
   ctdb_leader_agrees: "1 when CTDB's leader holds the lock, 0 when another node does; absent when unknown.",
+  ctdb_up: '1 when ctdbd on this node answers the program ctdb; absent on a machine without CTDB.',
+  fence_running: '1 when the fence runs on this node; absent when unknown, and before the first recovery.',
+  fence_enabled: '0 with fence = no; absent where CTDB does not run.',
   member_reachable: '1 when the member answered, with the configured TLS settings and credentials.',
   member_round_trip_seconds: 'Response time of the member.',
   member_has_leader: '1 when the member knows a raft leader.',
@@ -40,6 +44,8 @@ export interface Observation {
   readonly lock?: string;
   readonly view?: LockView;
   readonly leader?: CtdbLeader;
+  readonly fence?: FenceProcess | undefined;
+  readonly isFenceEnabled?: boolean;
   /** By endpoint; undefined for an endpoint that does not answer. */
   readonly members?: readonly (readonly [endpoint: string, probe: Probe | undefined])[];
   readonly certificates?: readonly CertificateExpiry[];
@@ -58,7 +64,7 @@ const seconds = (ms: number): number => Math.round(ms) / 1_000;
  * because node_exporter reads that one. So all metrics are gauges. Unknown values are left out.
  */
 export function metricsText(seen: Observation): string {
-  const { version, lock = '', view, leader, members = [], certificates = [], tookMs } = seen;
+  const { version, lock = '', view, leader, fence, members = [], certificates = [], tookMs } = seen;
   const metrics: Metrics = {
     build_info: [[{ version, lock: printable(lock) }, 1]],
     up: view !== undefined,
@@ -66,6 +72,12 @@ export function metricsText(seen: Observation): string {
     ...(view !== undefined && lockMetrics(view)),
     held_by_this_node: view && (seen.isHeldHere ?? false),
     ctdb_leader_agrees: leader && view && agrees(leader, view),
+    ctdb_up:
+      leader?.kind === 'silent' && leader.state === 'missing'
+        ? undefined
+        : leader && leader.kind !== 'silent',
+    fence_running: fence?.state === 'running' || (fence?.state === 'absent' ? false : undefined),
+    fence_enabled: fence && seen.isFenceEnabled,
     ...memberMetrics(members),
     certificate_expiry_timestamp_seconds: certificates.map(({ kind, where, subject, expiresAtMs }) => [
       { kind, where, subject: printable(subject) },

@@ -1,4 +1,5 @@
 import { sleepUntil } from '../../base/clock.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import { DiagnosticError, EtcdError } from '../../base/errors.ts';
 import { certificatesOf } from '../../inspect/tls/expiry.ts';
 import { catchEtcdError } from '../../inspect/call.ts';
@@ -11,7 +12,9 @@ import {
   unlessInterrupted,
   warnOn,
 } from '../context.ts';
-import { readFenceState } from '../../ctdb/fence-probe.ts';
+import { withMemberOnly } from '../joined.ts';
+import { findFence } from '../../inspect/fence.ts';
+import { WAITS_FOR_PEERS } from '../../inspect/connection.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
 import { findV2Lock } from '../../etcd/v2-lock.ts';
 import { metricsText, type Observation } from './metrics.ts';
@@ -19,6 +22,7 @@ import { type LockView, viewLock, withPnn } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
 import { statusJson } from './json.ts';
 import { memberTable, readMembers } from './members.ts';
+import { nodeJson, readNode } from './node.ts';
 import { changeLine, statusText, unknownText } from './text.ts';
 
 // etcd's watch reports changes at once. This interval covers what the watch does not report, such as a broken watch.
@@ -35,9 +39,20 @@ export function run(args: Args<'status'>, context: CommandContext): Promise<Comm
   return args.options.watch ? running : unlessInterrupted(running, context);
 }
 
+async function lockOf(
+  { options }: Args<'status'>,
+  context: CommandContext,
+): Promise<Lock & { readonly runsCtdb: boolean }> {
+  const system = await withMemberOnly(context, options.config);
+  return {
+    ...(await findLock(choiceOf(options), system, warnOn(context))),
+    runsCtdb: system.memberOnly === undefined,
+  };
+}
+
 async function show(args: Args<'status'>, context: CommandContext): Promise<CommandStatus> {
   if (args.options.openmetrics) return statusAsMetrics(args, context);
-  const lock = await findLock(choiceOf(args.options), context, warnOn(context));
+  const lock = await lockOf(args, context);
   try {
     return await (args.options.watch ? follow : showOnce)(lock, args, context);
   } finally {
@@ -52,30 +67,36 @@ async function showOnce(
   context: CommandContext,
 ): Promise<CommandStatus> {
   const { clock, host, out, run } = context;
-  const [view, leader, node, members] = await Promise.all([
+  const [view, leader, node, { members, waiting }] = await Promise.all([
     readLock(lock, context).then((found) => withPnn(found, host.hostName, run), catchEtcdError),
     ctdbLeader(run),
-    readFenceState(run),
+    readNode(lock, run),
     readMembers(lock, clock),
   ]);
+  const waits =
+    waiting.length === 0
+      ? undefined
+      : { ...WAITS_FOR_PEERS, message: `${waiting.join(', ')}: ${WAITS_FOR_PEERS.message}` };
   const isUnknown = view instanceof EtcdError;
   if (options.json) {
     const json = isUnknown
-      ? { state: 'unknown', error: failureLine(view) }
+      ? { state: 'unknown', error: failureLine(waits ?? view) }
       : statusJson(view, leader, context);
-    out.write(`${JSON.stringify({ ...json, node_state: node ?? null, members }, undefined, 2)}\n`);
+    out.write(`${JSON.stringify({ ...json, ...nodeJson(node), members }, undefined, 2)}\n`);
   } else {
     const text = isUnknown
       ? unknownText(lock.directory, node, context)
       : statusText(view, leader, node, context);
     out.write(`${text}\n${memberTable(members, out)}`);
   }
-  if (isUnknown) return fail(view, context);
+  // The failure of the call would blame the client port.
+  if (isUnknown) return fail(waits ?? view, context);
+  if (waits !== undefined) warnOn(context)(waits);
   if (view.contenders.length === 0) await warnOfV2Lock(lock, context);
   return statusOf(view);
 }
 
-function fail(error: EtcdError, { err }: CommandContext): CommandStatus {
+function fail(error: Diagnostic, { err }: CommandContext): CommandStatus {
   err.write(`${COMMANDS.status.failure}: ${failureLine(error)}\n`);
   return 2;
 }
@@ -151,9 +172,9 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
   const write = (seen: Omit<Observation, 'version' | 'tookMs'>): void => {
     out.write(metricsText({ ...seen, version, tookMs: clock.now() - startedAtMs }));
   };
-  let lock: Lock;
+  let lock: Awaited<ReturnType<typeof lockOf>>;
   try {
-    lock = await findLock(choiceOf(args.options), context, warnOn(context));
+    lock = await lockOf(args, context);
   } catch (error) {
     if (error instanceof DiagnosticError) write({});
     throw error;
@@ -165,8 +186,9 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
       (found) => withPnn(found, host.hostName, run),
       catchEtcdError,
     );
-    const [leader, probed] = await Promise.all([
+    const [leader, fence, probed] = await Promise.all([
       ctdbLeader(run),
+      findFence(run),
       Promise.all(
         each.map(async (member) => {
           const probe = await probeEndpoint(member, lock, clock);
@@ -177,7 +199,9 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
     const seen = {
       lock: directory.slice(0, -1),
       certificates: [...(await certificatesOf(config.tls)), ...probed.flatMap(({ sent }) => sent)],
-      leader,
+      ...(lock.runsCtdb && { leader }),
+      fence,
+      isFenceEnabled: config.fence,
       members: probed.map(
         ({ endpoint, probe }) => [endpoint, probe instanceof EtcdError ? undefined : probe] as const,
       ),

@@ -1,23 +1,12 @@
 import { clusterIdText } from '../../base/ids.ts';
-import type { FenceState } from '../../ctdb/fence-probe.ts';
-import {
-  formatColumns,
-  formatDuration,
-  formatFields,
-  type Output,
-  paint,
-  printable,
-} from '../../cli/output.ts';
+import { formatColumns, formatDuration, formatFields, paint, printable } from '../../cli/output.ts';
 import { describeContender } from '../contender.ts';
 import type { CommandContext } from '../context.ts';
+import { isDown } from '../../ctdb/daemon.ts';
 import type { CtdbLeader } from '../../ctdb/leader.ts';
-import {
-  type Contender,
-  isRenewalOverdue,
-  leaseText,
-  type LockView,
-  renewalAgeMs,
-} from '../../inspect/lock-view.ts';
+import { type Contender, isRenewalOverdue, leaseText, type LockView } from '../../inspect/lock-view.ts';
+import { sinceRenewalMs } from '../../lock/contention.ts';
+import { nodeFields, type NodeView } from './node.ts';
 
 /** The lock in one line. The line changes only when the lock changes hands. */
 export function changeLine({ contenders }: LockView): string {
@@ -33,9 +22,9 @@ function leaseLine(contender: Contender): string {
   if (hex === '') return 'none: this key stays until it is deleted';
   const { lease } = contender;
   if (lease === null) return `${hex}, has expired, or etcd did not tell`;
-  const sinceMs = renewalAgeMs(lease);
+  const sinceMs = sinceRenewalMs(lease, { ttlMs: lease.grantedTtlMs });
   const left = `${lease.remainingMs / 1000} of ${lease.grantedTtlMs / 1000} s left`;
-  return `${hex}, ${left}, renewed ${sinceMs === 0 ? 'within the last second' : `about ${sinceMs / 1000} s ago`}${isRenewalOverdue(contender) ? ', overdue' : ''}`;
+  return `${hex}, ${left}, renewed ${sinceMs <= 0 ? 'within the last second' : `about ${sinceMs / 1000} s ago`}${isRenewalOverdue(contender) ? ', overdue' : ''}`;
 }
 
 function sinceLine(since: string, context: CommandContext): string {
@@ -57,7 +46,10 @@ export function agrees(leader: CtdbLeader | undefined, view: LockView): boolean 
 }
 
 function leaderLine(leader: CtdbLeader, view: LockView, { out }: CommandContext): string {
-  if (leader.kind === 'silent') return 'does not run here, or does not answer';
+  if (leader.kind === 'silent')
+    return isDown(leader)
+      ? 'does not run here'
+      : paint(out, 'yellow', `unknown: ${printable(leader.reason)}`);
   const said = leader.kind === 'none' ? 'knows no leader' : `leader is node ${leader.pnn}`;
   const doesAgree = agrees(leader, view);
   if (doesAgree === undefined) return `${said}; the holder's node number is not known`;
@@ -66,23 +58,11 @@ function leaderLine(leader: CtdbLeader, view: LockView, { out }: CommandContext)
   return paint(out, 'yellow', differs);
 }
 
-const NODE_STATES: Readonly<Record<FenceState, string>> = {
-  serving: 'not fenced',
-  fenced: 'fenced: serves no files until a leader recovers it',
-  banned: "banned: serves no files; CTDB's log says whether the fence did that",
-  stopped: 'not fenced, but stopped until ctdb continue',
-  starting: 'not fenced, but waiting for its first recovery',
-};
-
-function nodeFields(node: FenceState | undefined, out: Output): [label: string, value: string][] {
-  return node ? [['Node', paint(out, node === 'serving' ? 'green' : 'red', NODE_STATES[node])]] : [];
-}
-
 /** The lock as text for people: whole lines. */
 export function statusText(
   view: LockView,
   leader: CtdbLeader,
-  node: FenceState | undefined,
+  node: NodeView,
   context: CommandContext,
 ): string {
   const { host, out } = context;
@@ -122,11 +102,7 @@ export function statusText(
 }
 
 /** What is left to say when etcd does not show the lock. */
-export function unknownText(
-  directory: string,
-  node: FenceState | undefined,
-  { out }: CommandContext,
-): string {
+export function unknownText(directory: string, node: NodeView, { out }: CommandContext): string {
   return formatFields([
     ['Lock', directory.slice(0, -1)],
     ['State', paint(out, 'red', 'unknown')],

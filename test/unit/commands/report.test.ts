@@ -110,3 +110,21 @@ test('a plugin warns of a holder that has stopped renewing, and after its timeou
   facts.alarms = [{ memberId: '1', alarm: 'NOSPACE' }];
   assert.equal(plugin(facts, false).status, 2);
 });
+
+test('a plugin names the fence, and is unknown while that is all it could not find out', () => {
+  const facts = healthyFacts();
+  facts.ctdb.fence = { state: 'running', pid: 77 };
+  assert.match(plugin(facts).line, /^CTDB LOCK OK - .*fence runs as pid 77/);
+  facts.ctdb.fence = { state: 'absent', reason: '' };
+  assert.match(plugin(facts).line, /^CTDB LOCK WARNING - .*\[fence-absent]/);
+  facts.ctdb.fence = { state: 'unknown', reason: '' };
+  assert.match(plugin(facts).line, /^CTDB LOCK UNKNOWN - .*\[fence-unknown]/);
+  facts.alarms = [{ memberId: '1', alarm: 'NOSPACE' }];
+  assert.equal(plugin(facts).status, 2);
+});
+
+test('after a warning, the last line does not say that the lock works', () => {
+  const facts = healthyFacts();
+  facts.ctdb.daemon = { state: 'hung' };
+  assert.match(reportText(runChecks(facts), false, {}), /\nNeeds attention: 1 warning\n$/);
+});

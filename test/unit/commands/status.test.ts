@@ -89,3 +89,13 @@ test('the table names each member with its role and state, also one that is down
   // Colors move no column, and are the only control sequences.
   assert.equal(stripVTControlCharacters(memberTable(rows, { hasColor: true })), memberTable(rows, {}));
 });
+
+test('the table fits a terminal of 80 columns, and keeps the state of each member', () => {
+  const { probes, memberLists } = healthyFacts();
+  const results = [probes[0], new EtcdError('timeout', '[2001:db8:1:2::3]:2379', '')];
+  const rows = results.map((result) => memberRow(result, memberLists[0].members));
+  assert.match(memberTable(rows, {}), /.{81}/);
+  assert.doesNotMatch(memberTable(rows, { columns: 80 }), /.{81}/);
+  assert.match(memberTable(rows, { columns: 80 }), /Version[^]*\[net-silent]/);
+  assert.match(memberTable(rows, { columns: 20 }), /\[net-silent]/);
+});

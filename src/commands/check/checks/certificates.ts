@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Probe } from '../../../inspect/endpoint.ts';
 import { faultOf, nameInLine, shortName } from '../../../inspect/tls/certificate.ts';
 import type { Facts } from '../../../inspect/facts.ts';
+import { FILES } from '../../../setup/layout.ts';
 import { type Finding, type Findings, finding, note, ok, warning } from '../finding.ts';
 
 // Two weeks are enough for a renewal by hand. Automatic renewals come earlier.
@@ -12,7 +13,7 @@ export function daysLeft(expiresAtMs: number, wallNowMs: number): number {
   return Math.floor((expiresAtMs - wallNowMs) / 86_400_000);
 }
 
-/** An expired certificate is only a warning, because another one in its file may be valid. The connections show that. */
+/** An expired certificate is only a warning, because another one may take its place. The connections show that. */
 function expiry(
   what: string,
   { validToDate }: X509Certificate,
@@ -70,4 +71,23 @@ export function* memberCertificates({ endpoint, tls }: Probe, wallNowMs: number)
         : [`intermediate certificate: ${names}`, "renew it, and put it into the member's certificate file"];
     yield expiry(what, certificate, wallNowMs, remedy, endpoint);
   }
+}
+
+const RENEW =
+  "unless this host's clock is wrong, run ctdb_etcd_lock init --out DIR on the directory of this cluster, then ctdb_etcd_lock join with the new bundle on each node";
+
+/** The certificates from `init` are renewed all at once, and none has another that could take its place. */
+export function withRenewalByInit(
+  findings: readonly Finding[],
+  { config, tlsFiles, wallNowMs }: Facts,
+): readonly Finding[] {
+  if (config?.tls.certFile !== FILES.client) return findings;
+  const own = tlsFiles && 'ownChain' in tlsFiles ? tlsFiles.ownChain[0]?.certificate : undefined;
+  const hasExpired = own !== undefined && own.validToDate.getTime() < wallNowMs;
+  return findings.map((one) => {
+    if (one.id === 'tls-ended') return { ...one, verdict: 'problem', remedy: RENEW };
+    const isAboutExpiry =
+      ['tls-ends', 'tls-expired'].includes(one.id) || (hasExpired && one.id === 'tls-refused-cert');
+    return isAboutExpiry ? { ...one, remedy: RENEW } : one;
+  });
 }

@@ -2,6 +2,7 @@ import { EtcdError } from '../../../base/errors.ts';
 import { clusterIdText, hexId } from '../../../base/ids.ts';
 import { ONE_CLUSTER } from '../../../cluster/cluster-guard.ts';
 import type { ListedMember } from '../../../etcd/admin.ts';
+import { MAJORITY } from '../../../etcd/errors.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
 
@@ -55,8 +56,8 @@ export function* checkRaftLeader({ probes = [], unreachable }: Facts): Findings 
   for (const { endpoint } of leaderless)
     yield verdict(
       'leader-none',
-      'the member has no raft leader',
-      'check that most members run and reach each other',
+      'the member has no raft leader, and waits for its peers',
+      MAJORITY,
       endpoint,
     );
   const leaders = [...new Set(probes.flatMap(({ status }) => status?.leaderId ?? []))].filter(
@@ -77,7 +78,7 @@ export function* checkRaftLeader({ probes = [], unreachable }: Facts): Findings 
     yield warning(
       'leader-learner',
       'the member is a learner and cannot serve the lock',
-      'promote it with etcdctl member promote, or remove it from hosts',
+      'repeat join on its machine; without join, promote it with etcdctl member promote, or remove it from hosts',
       endpoint,
     );
 }
@@ -112,7 +113,7 @@ export function* checkMembers(facts: Facts): Findings {
   if (areAllIdentified && config.srvDomain === undefined && config.useOtherMembers)
     for (const member of missing) yield missingMember(member, reached.size < endpoints.length);
   // A member that no endpoint leads to may run all the same.
-  yield faultTolerance(voters.length, Math.min(missing.length, unreachable.length));
+  yield faultTolerance(voters.length, Math.min(missing.length, unreachable.length), facts.view !== undefined);
   if (!config.useOtherMembers)
     yield warning(
       'members-one',
@@ -132,13 +133,22 @@ function missingMember({ id, name, clientUrls }: ListedMember, hasTwins: boolean
   );
 }
 
-function faultTolerance(voters: number, down: number): Finding {
+/** @param hasQuorum the lock could be read, so the members that this node does not reach may reach each other */
+function faultTolerance(voters: number, down: number, hasQuorum: boolean): Finding {
   const spare = Math.ceil(voters / 2) - 1 - down;
   const who =
     down > 0
       ? `${voters - down} of ${voters} voting members answer`
       : `${voters} voting member${voters === 1 ? '' : 's'}`;
-  const message = `${who}: ${spare < 0 ? 'too few to serve the lock' : `the lock survives the loss of ${spare}`}`;
+  if (spare < 0)
+    return hasQuorum
+      ? warning(
+          'members-few',
+          `${who}: etcd has a quorum, but this node cannot use the other members`,
+          'fix the lines above; a firewall has to let each node reach the client port of every member',
+        )
+      : problem('members-few', `${who}: too few to serve the lock`, MAJORITY);
+  const message = `${who}: the lock survives the loss of ${spare}`;
   if (spare > 0) return ok('members-ok', message);
   return warning('members-few', message, down > 0 ? 'fix the other members' : 'run etcd with 3 members');
 }

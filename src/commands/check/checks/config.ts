@@ -24,9 +24,11 @@ export function* checkFile(facts: Facts): Findings {
     yield finding('problem', { id, message: withCharacterNames(message), remedy }, 'config');
   }
   if (config === undefined) return;
+  const role =
+    facts.ownMember === undefined ? '' : `: this machine runs the member ${facts.ownMember}, and no CTDB`;
   yield config.file === undefined
     ? note('config-none', `there is no "${configPath}": all keys have their defaults`)
-    : ok('config-read', `read "${config.file}"`);
+    : ok('config-read', `read "${config.file}"${role}`);
   for (const one of configWarnings) yield orRemedy(finding('warning', one, 'config'), 'correct the file');
   for (const one of configNotes) yield finding('note', one, 'config');
   // The helper runs as root and trusts these files, so whoever writes them can take the lock.
@@ -34,8 +36,8 @@ export function* checkFile(facts: Facts): Findings {
     yield warning('config-writable', `other users can write "${path}"`, `run chmod go-w ${shellWord(path)}`);
 }
 
-export function* checkTiming({ config }: Facts): Findings {
-  if (config === undefined) return;
+export function* checkTiming({ config, ownMember }: Facts): Findings {
+  if (config === undefined || ownMember !== undefined) return;
   const { ttlMs, refreshMs, watchdog } = config;
   const deadlineMs = ttlMs - marginMsOf(ttlMs);
   const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;

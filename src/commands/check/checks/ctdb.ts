@@ -1,11 +1,14 @@
 import { describeContender } from '../../contender.ts';
+import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
-import { type Findings, note, ok, problem, warning } from '../finding.ts';
+import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
 
 // CTDB's wait for its own check of the lock (samba, ctdb/server/ctdb_recover.c). The helper answers within 4 s.
 const LEAST_LEADER_TIMEOUT_S = 5;
 // An election takes some seconds, in which the new holder is known to etcd before it is known to CTDB.
 const ELECTION_MS = 30_000;
+// Time enough to set up all nodes.
+const JUST_SET_UP_MS = 3_600_000;
 
 export function* checkLeaderTimeout({ ctdb }: Facts): Findings {
   if (ctdb?.lockString.kind !== 'helper') return;
@@ -19,7 +22,7 @@ export function* checkLeaderTimeout({ ctdb }: Facts): Findings {
 }
 
 /** ctdbd reads the lock string only when it starts. */
-export function* checkDaemon({ ctdb, overriddenBase }: Facts): Findings {
+export function* checkDaemon({ ctdb, overriddenBase, view }: Facts): Findings {
   if (overriddenBase !== undefined)
     yield warning(
       'ctdb-base',
@@ -28,16 +31,47 @@ export function* checkDaemon({ ctdb, overriddenBase }: Facts): Findings {
     );
   if (ctdb?.daemon === undefined) return;
   const { conf, daemon } = ctdb;
+  if (ctdb.areTunablesUnknown === true && daemon.state !== 'unknown')
+    yield warning(
+      'ctdb-unknown',
+      "cannot find out CTDB's tunables",
+      'check that ctdb.tunables and tunables.d can be read',
+    );
   if (daemon.state === 'hung')
     yield warning('ctdb-hung', 'ctdbd on this node does not answer within 3 s', "see CTDB's log");
-  else if (daemon.state !== 'running') yield note('ctdb-stopped', 'CTDB is not running on this node');
-  else if (daemon.lock === conf.lock) yield ok('ctdb-running', 'CTDB is running with this cluster lock');
+  else if (daemon.state === 'unknown')
+    yield warning(
+      'ctdb-unknown',
+      `cannot find out whether CTDB runs: ${daemon.reason}`,
+      'run ctdb status as root, and fix what it says',
+    );
+  else if (daemon.state !== 'running') {
+    if (conf.lock !== '') yield notRunning(ctdb, view?.contenders.length === 0);
+  } else if (daemon.lock === conf.lock) {
+    if (conf.lock !== '') yield ok('ctdb-running', 'CTDB is running with this cluster lock');
+  } else if (conf.unread !== undefined || conf.refused !== undefined)
+    yield warning(
+      'ctdb-restart',
+      `CTDB is running with ${daemon.lock}, and would not start again with that lock`,
+      `repair "${conf.path}" before CTDB is restarted`,
+    );
   else
     yield warning(
       'ctdb-restart',
       `CTDB is running with ${daemon.lock || 'no cluster lock'}, which is not the ${conf.option} in "${conf.path}"`,
       'set the same cluster lock on all nodes, and restart CTDB on all of them',
     );
+}
+
+/** A node that has just been set up is checked before CTDB is started. Any other one serves no files. */
+function notRunning({ service, lockString }: CtdbFacts, isLockFree: boolean): Finding {
+  if (service === undefined || lockString.kind !== 'helper' || service.untriedForMs < JUST_SET_UP_MS)
+    return note('ctdb-stopped', 'CTDB is not running on this node');
+  return (service.isWanted && isLockFree ? problem : warning)(
+    'ctdb-dead',
+    `CTDB is ${service.isWanted ? 'enabled and ' : ''}not running on this node${isLockFree ? ', and no other node leads' : ''}`,
+    'start it; if it fails, see its log and systemctl status ctdb',
+  );
 }
 
 /** True when the running ctdbd takes the inspected lock. */
@@ -57,11 +91,11 @@ export function* checkLeader(facts: Facts): Findings {
   if (leaderWhileFree?.kind === 'leader')
     yield problem(
       'ctdb-rival',
-      `CTDB's leader is node ${leaderWhileFree.pnn}, and nobody holds the lock of this node: that one uses another lock (split brain)`,
+      `CTDB's leader is node ${leaderWhileFree.pnn}, but the lock that this node is set up for is free: node ${leaderWhileFree.pnn} uses a different lock (split brain)`,
       'set hosts, lock_prefix and locks_dir to the same on all nodes',
     );
   if (leaderWhileFree?.kind === 'none')
-    yield warning(
+    yield problem(
       'ctdb-leaderless',
       'CTDB has no leader, and nobody holds the lock',
       'run ctdb nodestatus all',
@@ -75,6 +109,6 @@ export function* checkLeader(facts: Facts): Findings {
     yield problem(
       'ctdb-rival',
       `CTDB here has no leader, and the lock is held by ${describeContender(holder)}: ctdbd hangs there, the nodes do not reach each other, or another cluster uses the same name`,
-      'check CTDB there and the network between the nodes; give only another cluster a lock of its own with --directory',
+      'check CTDB there and the network between the nodes; if the holder belongs to another cluster, give that cluster its own --directory',
     );
 }

@@ -26,13 +26,14 @@ export function* checkEndpoints({
   endpoints = [],
   probes = [],
   unreachable = [],
+  ownMember,
   wallNowMs,
 }: Facts): Findings {
   const results = [...probes, ...unreachable].sort(
     (a, b) => endpoints.indexOf(a.endpoint) - endpoints.indexOf(b.endpoint),
   );
   for (const result of results) {
-    if ('message' in result) yield failure(result, probes.length > 0);
+    if ('message' in result) yield failure(result, probes.length > 0 && result.endpoint !== ownMember);
     else {
       yield* connection(result);
       yield* memberCertificates(result, wallNowMs);
@@ -42,10 +43,10 @@ export function* checkEndpoints({
   }
 }
 
-function failure(cause: CallFailure, doOthersRespond: boolean): Finding {
+function failure(cause: CallFailure, canDoWithout: boolean): Finding {
   const area = cause.id.startsWith('tls-') ? 'tls' : cause.id.startsWith('auth-') ? 'login' : 'connect';
   return orRemedy(
-    finding(doOthersRespond ? 'warning' : 'problem', cause, area),
+    finding(canDoWithout ? 'warning' : 'problem', cause, area),
     'check that etcd runs there and that no firewall blocks the connection',
   );
 }

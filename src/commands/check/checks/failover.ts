@@ -1,7 +1,6 @@
 /** How the timing of the lock and that of CTDB work together. See "Timing profiles" in docs/operations.md. */
-import { marginMsOf } from '../../../config/timing.ts';
 import { PROFILES } from '../../../ctdb/profiles.ts';
-import { DEFAULT_TUNABLES, nodeTimeoutOf } from '../../../ctdb/tunables.ts';
+import { DEFAULT_TUNABLES, nodeTimeoutOf, type Tunables } from '../../../ctdb/tunables.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Findings, note, warning } from '../finding.ts';
 
@@ -17,6 +16,9 @@ const LEAST_NODE_TIMEOUT_S = 5;
 // Up to here, a leader timeout that outlasts the keepalive saves more after a power loss than it costs after a crash.
 const LONGEST_USEFUL_LEADER_TIMEOUT_S = 9;
 
+export const keepaliveText = ({ KeepaliveInterval, KeepaliveLimit }: Tunables): string =>
+  `KeepaliveInterval=${KeepaliveInterval}, KeepaliveLimit=${KeepaliveLimit}`;
+
 /** The settings in seconds; undefined unless CTDB runs this helper. */
 function settingsOf({ config, ctdb }: Facts) {
   if (config === undefined || ctdb?.tunables === undefined || ctdb.lockString.kind !== 'helper')
@@ -27,11 +29,10 @@ function settingsOf({ config, ctdb }: Facts) {
     tunables,
     fence: config.fence,
     ttlS: config.ttlMs / 1_000,
-    deadlineS: Math.round((config.ttlMs - marginMsOf(config.ttlMs)) / 100) / 10,
     leaderTimeoutS: conf.leaderTimeoutS,
     earliestS: earliestMs / 1_000,
     latestS: latestMs / 1_000,
-    keepalive: `KeepaliveInterval=${tunables.KeepaliveInterval}, KeepaliveLimit=${tunables.KeepaliveLimit}`,
+    keepalive: keepaliveText(tunables),
   };
 }
 
@@ -89,49 +90,11 @@ export function* checkEtcdOutage(facts: Facts): Findings {
   const limitS = settings.tunables.RecoveryDropAllIPs;
   const isRaised = limitS > DEFAULT_TUNABLES.RecoveryDropAllIPs;
   const advice =
-    settings.fence && !isRaised
+    settings.fence && settings.tunables.EnableBans !== 0 && !isRaised
       ? `, which the fence lets you raise to ${PROFILES.default.tunables.RecoveryDropAllIPs}`
       : '';
   yield note(
     'ctdb-etcd-outage',
     `without etcd, all nodes drop their public addresses ${limitS} s after the lock is lost (RecoveryDropAllIPs${advice})`,
-  );
-  if (isRaised && !settings.fence)
-    yield warning(
-      'ctdb-keeps-addresses',
-      `with fence = no, a node that is cut off keeps its public addresses for ${limitS} s`,
-      'remove fence = no, or remove RecoveryDropAllIPs from ctdb.tunables',
-    );
-}
-
-/** Something has to stop a leader that is cut off: the fence, or the loss of the lock before it can recover alone. */
-export function* checkFencing(facts: Facts): Findings {
-  const settings = settingsOf(facts);
-  if (settings === undefined) return;
-  const { fence, tunables, deadlineS, earliestS } = settings;
-  if (fence && tunables.EnableBans === 0)
-    yield warning(
-      'ctdb-no-bans',
-      'EnableBans is 0, so the fence cannot stop this node in a partition',
-      'remove EnableBans from ctdb.tunables, and run ctdb setvar EnableBans 1',
-    );
-  if (!fence && deadlineS > earliestS)
-    yield warning(
-      'ctdb-unfenced',
-      `with fence = no, a leader that is cut off causes a split brain: it holds the lock for ${deadlineS} s, and recovers alone after ${earliestS} s`,
-      'remove fence = no, lower lock_ttl, or raise KeepaliveLimit',
-    );
-}
-
-/** A failover needs a second node that may lead. */
-export function* checkLeaderRoles({ ctdb }: Facts): Findings {
-  const roles = ctdb?.roles ?? [];
-  const [first, second] = roles.filter(({ mayLead }) => mayLead === true);
-  const off = roles.filter(({ mayLead }) => mayLead === false).map(({ pnn }) => pnn);
-  if (second !== undefined || off.length === 0) return;
-  yield warning(
-    'ctdb-roles',
-    `${first === undefined ? 'no connected node' : `only node ${first.pnn}`} may lead: the leader role is off on node ${off.join(' and node ')}`,
-    'unless a handover is under way, run ctdb setleaderrole on there, and see leader capability in ctdb.conf',
   );
 }

@@ -1,16 +1,17 @@
 import { shellWord } from '../../../base/shell-word.ts';
-import { isRenewalOverdue, renewalAgeMs } from '../../../inspect/lock-view.ts';
+import { isRenewalOverdue } from '../../../inspect/lock-view.ts';
+import { sinceRenewalMs } from '../../../lock/contention.ts';
 import { describeContender } from '../../contender.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Finding, type Findings, ok, problem, warning } from '../finding.ts';
 
-export function* checkHolder({ config, view }: Facts): Findings {
+export function* checkHolder({ config, view, ownMember }: Facts): Findings {
   if (config === undefined || view === undefined) return;
   const [holder] = view.contenders;
   if (holder === undefined) yield ok('holder-none', 'nobody holds the lock');
   else if (holder.leaseId !== '0' && holder.record !== null)
     yield ok('holder-ok', `held by ${describeContender(holder)}`);
-  if (holder?.record && holder.record.ttlMs !== config.ttlMs)
+  if (holder?.record && holder.record.ttlMs !== config.ttlMs && ownMember === undefined)
     yield warning(
       'holder-ttl',
       `the holder has lock_ttl ${holder.record.ttlMs / 1_000}, and this node ${config.ttlMs / 1_000}: if the holder dies, failover waits for its TTL`,
@@ -45,8 +46,8 @@ export function* checkRenewing({ view, isHolderDead }: Facts): Findings {
       "see CTDB's log on that node; the lock is free when the lease expires",
     );
   if (isHolderDead) yield stalled('has exited without releasing the lock');
-  else if (holder.lease && isRenewalOverdue(holder))
-    yield stalled(`has not renewed its lease for ${renewalAgeMs(holder.lease) / 1_000} s`);
+  else if (holder.lease && holder.record && isRenewalOverdue(holder))
+    yield stalled(`has not renewed its lease for ${sinceRenewalMs(holder.lease, holder.record) / 1_000} s`);
 }
 
 export function* checkPythonLock({ pythonLock }: Facts): Findings {

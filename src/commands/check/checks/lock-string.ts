@@ -23,7 +23,10 @@ export function* checkLockString(facts: Facts): Findings {
   if (unread?.why === 'absent') {
     const line = wanted === undefined ? '' : `; the line for it is cluster lock = ${wanted}`;
     yield note('ctdb-none', `there is no "${path}": CTDB is not set up on this node${line}`);
-  } else if (unread) yield note('ctdb-unseen', `cannot read "${path}": ${unread.message}; run check as root`);
+  } else if (unread?.why === 'forbidden')
+    yield note('ctdb-unseen', `cannot read "${path}": ${unread.message}; run check as root`);
+  else if (unread)
+    yield warning('ctdb-unknown', `cannot read "${path}": ${unread.message}`, 'repair that file');
   else if (refused)
     yield problem('ctdb-refused', `"${path}": ${refused}, and CTDB does not start`, 'correct that option');
   else if (lock === '') yield noLock(ctdb, remedy);

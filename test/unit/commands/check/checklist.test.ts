@@ -7,6 +7,8 @@ import { diagnosticText } from '../../../../src/base/diagnostic.ts';
 import { EtcdError } from '../../../../src/base/errors.ts';
 import { runChecks } from '../../../../src/commands/check/checklist.ts';
 import { needsAction } from '../../../../src/commands/check/finding.ts';
+import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tunables.ts';
+import { FILES } from '../../../../src/setup/layout.ts';
 import { Authority } from '../../../support/certificates.ts';
 import { healthyFacts, HELPER, LOCK_STRING, setLockString } from '../../../support/facts.ts';
 import { GUIDE_IDS } from '../../../support/failure-guide.ts';
@@ -18,6 +20,7 @@ const failure = (id) => ({ id, message: 'a; b', remedy: 'c' });
 const ca = await Authority.make(await temporaryDirectory('checklist'), 'ca');
 const filed = ({ certFile }) => ({ certificate: new X509Certificate(readFileSync(certFile)), line: 1 });
 const serverOnly = filed(await ca.issue({ extensions: ['extendedKeyUsage=serverAuth'] }));
+const both = filed(await ca.issue());
 const weak = filed(await ca.issue({ digest: 'sha1' }));
 
 /** Sets facts by their paths. `*` stands for every element. */
@@ -53,6 +56,19 @@ const caFile = (certificates, revocationLines = []) =>
 const standalone = (sharing) =>
   set({ sharing, 'probes.length': 1, 'endpoints.length': 1, 'memberLists.0.members.length': 1 });
 const HOLDER = 'view.contenders.0';
+const stopped = (isWanted, untriedForMs, changes) =>
+  set({ 'ctdb.daemon': { state: 'stopped' }, 'ctdb.service': { isWanted, untriedForMs }, ...changes });
+const FREE = { 'view.contenders': [] };
+const withNode = (flags, changes) =>
+  set({ 'config.fence': true, 'ctdb.roles': [{ pnn: 2, address: '192.0.2.3', ...flags }], ...changes });
+const RAISED = { 'ctdb.tunables': { ...DEFAULT_TUNABLES, RecoveryDropAllIPs: 86_400 }, 'config.fence': true };
+const OUTAGES = 'note ctdb-outage, note ctdb-etcd-outage';
+const fromInit = (days) =>
+  set({
+    'config.tls': { certFile: FILES.client },
+    tlsFiles: { authorities: { certificates: [], revocationLines: [] }, ownChain: [both] },
+    wallNowMs: both.certificate.validToDate - days * 86_400_000,
+  });
 
 const ROWS = [
   [
@@ -82,11 +98,16 @@ const ROWS = [
   ['ok tls-days', expiresIn(14)],
   ['warning tls-ends', expiresIn(13)],
   ['warning tls-ended', expiresIn(-1)],
+  ['warning tls-ends', fromInit(13), / init .* join /],
+  ['problem tls-ended', fromInit(-1), / init .* join /],
   ['note tls-plain', set({ 'probes.0.address.host': '192.0.2.1', 'probes.1.address.host': '::1' })],
 
   ['problem srv-none', set({ discoveryFailure: failure('srv-none') })],
   ['ok srv-ok', set({ 'config.srvDomain': 'example.com' })],
   ['warning net-refused, warning members-few', down(1), /2 of 3 .* 0;/],
+  ['warning net-refused, warning members-few', down(2), /has a quorum/],
+  ['warning net-refused, problem members-few', down(2, { view: undefined }), /too few.*2380/],
+  ['problem net-refused, warning members-few', down(1, { ownMember: 'etcd3:2379' })],
   ['problem net-refused', down(3, { memberLists: [] })],
   ['warning net-refused, problem etcd-stores, warning members-few', down(2, { 'endpoints.3': 'x:1' })],
   ['warning connect-slow', set({ 'probes.0.roundTripMs': 101 })],
@@ -134,8 +155,8 @@ const ROWS = [
   ['warning members-few, warning etcd-local', standalone('unclear')],
 
   ['ok holder-none', set({ 'view.contenders': [] })],
-  ['', set({ [`${HOLDER}.lease.remainingMs`]: 6_000 })],
-  ['warning holder-stalled', set({ [`${HOLDER}.lease.remainingMs`]: 5_000 }), /3 s/],
+  ['', set({ [`${HOLDER}.lease.remainingMs`]: 5_000 })],
+  ['warning holder-stalled', set({ [`${HOLDER}.lease.remainingMs`]: 4_000 }), /4 s/],
   ['', set({ [`${HOLDER}.lease.remainingMs`]: 4_000, [`${HOLDER}.record.refreshMs`]: 4_000 })],
   ['', set({ [`${HOLDER}.lease`]: null })],
   ['warning holder-stalled', set({ isHolderDead: true })],
@@ -219,9 +240,53 @@ const ROWS = [
   ['warning ctdb-timeout', set({ 'ctdb.conf.leaderTimeoutS': 4 })],
   ['warning ctdb-hung', set({ 'ctdb.daemon.state': 'hung' })],
   ['note ctdb-stopped', set({ 'ctdb.daemon.state': 'stopped' })],
+  ['ok holder-none, note ctdb-stopped', stopped(true, 3_500_000, FREE)],
+  ['ok holder-none, problem ctdb-dead', stopped(true, 3_700_000, FREE)],
+  ['ok holder-none, warning ctdb-dead', stopped(false, Infinity, FREE)],
+  ['warning ctdb-dead', stopped(true, Infinity)],
+  ['warning ctdb-unknown', set({ 'ctdb.daemon': { state: 'unknown', reason: 'a typo' } }), /a typo/],
+  ['warning ctdb-unknown', set({ 'ctdb.areTunablesUnknown': true })],
+  ['warning ctdb-unknown', set({ 'ctdb.areNodesUnknown': true })],
+  ['warning ctdb-unknown', set({ 'ctdb.peers': [{ pnn: 2 }] }), /node 2/],
+  ['warning ctdb-unknown', lock('', { 'ctdb.conf.unread': { why: 'hung' } })],
+  [
+    'note ctdb-none, warning ctdb-restart',
+    lock('', { 'ctdb.conf.unread': { why: 'absent' }, 'ctdb.daemon.lock': LOCK_STRING }),
+  ],
+  ['', withNode({ isUnhealthy: true })],
+  ['warning ctdb-node-down', withNode({ isDisconnected: true }), /node 2 .* outage of etcd/],
+  ['warning ctdb-node-down', withNode({ isDisconnected: true }, { 'config.fence': false }), /disconnected;/],
+  ['warning ctdb-node-down', withNode({ isBanned: true }), /banned;/],
+  ['problem ctdb-roles', withNode({ mayLead: false })],
+  ['ok fence-ok', set({ 'config.fence': true, 'ctdb.fence': { state: 'running', pid: 7 } })],
+  ['note fence-off', set({ 'config.fence': false, 'ctdb.fence': { state: 'running', pid: 7 } })],
+  ['note fence-pending', set({ 'ctdb.fence': { state: 'pending' } })],
+  ['warning fence-absent', set({ 'ctdb.fence': { state: 'absent' } })],
+  ['warning fence-unknown', set({ 'ctdb.fence': { state: 'unknown' } })],
+  ['warning ctdb-other', lock('/lock', { 'ctdb.fence': { state: 'absent' } })],
+  [OUTAGES, set({ ...RAISED, 'ctdb.peers': [{ pnn: 2, tunables: DEFAULT_TUNABLES }] })],
+  [
+    `${OUTAGES}, warning ctdb-keepalive-differs`,
+    set({ ...RAISED, 'ctdb.peers': [{ pnn: 2, tunables: { ...DEFAULT_TUNABLES, KeepaliveLimit: 6 } }] }),
+    /node 2 has .*Limit=6/,
+  ],
+  [
+    `${OUTAGES}, warning fence-absent, warning ctdb-keeps-addresses`,
+    set({ ...RAISED, 'ctdb.fence': { state: 'absent' } }),
+  ],
+  [
+    'problem ctdb-refused',
+    lock('', { ...RAISED, 'ctdb.conf.refused': 'a typo', 'ctdb.daemon': { state: 'stopped' } }),
+  ],
+  ['warning ctdb-other, warning ctdb-keeps-addresses', lock('/lock', RAISED)],
+  ['warning ctdb-unset, warning ctdb-keeps-addresses', lock('', { ...RAISED, 'ctdb.conf.text': '' })],
+  [
+    `warning ctdb-script, ${OUTAGES}, warning ctdb-keeps-addresses`,
+    set({ ...RAISED, 'ctdb.program': 'script' }),
+  ],
   ['warning ctdb-restart', set({ 'ctdb.daemon.lock': '' })],
   ['problem ctdb-rival', set({ leaderWhileFree: { kind: 'leader', pnn: 0 } })],
-  ['warning ctdb-leaderless', set({ leaderWhileFree: { kind: 'none' } })],
+  ['problem ctdb-leaderless', set({ leaderWhileFree: { kind: 'none' } })],
   ['problem ctdb-rival', set({ 'ctdb.leader': { kind: 'none' } })],
   ['', (facts) => set({ 'ctdb.leader': { kind: 'none' }, wallNowMs: facts.wallNowMs - 40_000 })(facts)],
 

@@ -1,20 +1,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as checks from '../../../../src/commands/check/checks/failover.ts';
+import { runChecks } from '../../../../src/commands/check/checklist.ts';
+import { needsAction } from '../../../../src/commands/check/finding.ts';
 import { PROFILES } from '../../../../src/ctdb/profiles.ts';
 import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tunables.ts';
+import { healthyFacts } from '../../../support/facts.ts';
 
-function findingsOf({ lock_ttl = 9, fence = true, leaderTimeoutS = 5, roles = [], ...tunables }) {
-  const facts = {
-    config: { ttlMs: lock_ttl * 1_000, fence },
-    ctdb: {
-      conf: { leaderTimeoutS },
-      lockString: { kind: 'helper' },
-      tunables: { ...DEFAULT_TUNABLES, ...tunables },
-      roles: roles.map((mayLead, pnn) => ({ pnn, mayLead })),
-    },
-  };
-  return Object.values(checks).flatMap((check) => [...check(facts)]);
+function findingsOf({
+  lock_ttl = 9,
+  refresh = 1,
+  fence = true,
+  leaderTimeoutS = 5,
+  roles = [],
+  ...tunables
+}) {
+  const { config, ctdb } = healthyFacts();
+  Object.assign(config, { ttlMs: lock_ttl * 1_000, refreshMs: refresh * 1_000, fence });
+  ctdb.conf.leaderTimeoutS = leaderTimeoutS;
+  ctdb.tunables = { ...DEFAULT_TUNABLES, ...tunables };
+  ctdb.roles = roles.map((mayLead, pnn) => ({ pnn, mayLead }));
+  return runChecks({ config, ctdb });
 }
 
 const flat = ({ config, tunables, leaderTimeoutS }) => ({ ...config, ...tunables, leaderTimeoutS });
@@ -30,11 +35,15 @@ for (const [settings, ...warnings] of [
   [{ leaderTimeoutS: 8 }, 'ctdb-early-election'],
   [{ ...FAST, lock_ttl: 9 }, 'ctdb-late-lease'],
   [{ ...FAST, KeepaliveLimit: 5 }],
-  [{ ...FAST, KeepaliveLimit: 4 }, 'ctdb-keepalive'],
+  [{ ...FAST, KeepaliveLimit: 4 }, 'ctdb-keepalive', 'fence-slow-refresh'],
   [{ fence: false, lock_ttl: 30, EnableBans: 0 }],
   [{ fence: false, lock_ttl: 31 }, 'ctdb-unfenced'],
   [{ fence: false, RecoveryDropAllIPs: 121 }, 'ctdb-keeps-addresses'],
   [{ EnableBans: 0 }, 'ctdb-no-bans'],
+  [{ EnableBans: 0, RecoveryDropAllIPs: 121 }, 'ctdb-no-bans', 'ctdb-keeps-addresses'],
+  [{ lock_ttl: 120, refresh: 30 }, 'fence-slow-refresh'],
+  [{ lock_ttl: 120, refresh: 30, KeepaliveLimit: 10 }],
+  [{ ...FAST, refresh: 2.5 }, 'fence-slow-refresh'],
   [{ roles: [true] }],
   [{ roles: [true, undefined] }],
   [{ roles: [true, true, false] }],
@@ -42,7 +51,7 @@ for (const [settings, ...warnings] of [
   [{ roles: [false] }, 'ctdb-roles'],
 ])
   test(`${JSON.stringify(settings)} gives ${warnings.join() || 'no warning'}`, () => {
-    const found = findingsOf(settings).filter(({ verdict }) => verdict !== 'note');
+    const found = findingsOf(settings).filter(needsAction);
     assert.deepEqual(
       found.map(({ id }) => id),
       warnings,

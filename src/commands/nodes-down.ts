@@ -1,0 +1,18 @@
+import type { NodeStatus } from '../ctdb/nodes.ts';
+
+/** Why a node takes no part in the cluster; undefined when it does. */
+export function downStateOf(node: NodeStatus): 'disconnected' | 'banned' | 'stopped' | undefined {
+  if (node.isDisconnected) return 'disconnected';
+  if (node.isBanned) return 'banned';
+  return node.isStopped ? 'stopped' : undefined;
+}
+
+/** `node 2 (10.0.0.3) is disconnected`, for each such node; empty without one. */
+export function describeNodesDown(nodes: readonly NodeStatus[]): string {
+  return nodes
+    .flatMap((node) => {
+      const state = downStateOf(node);
+      return state === undefined ? [] : `node ${node.pnn} (${node.address}) is ${state}`;
+    })
+    .join(', ');
+}

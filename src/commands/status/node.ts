@@ -1,0 +1,82 @@
+/** This node: whether it serves, its fence, and the nodes that it misses. */
+import type { RunCommand } from '../../base/command.ts';
+import { type Output, paint, printable, type Style } from '../../cli/output.ts';
+import { type NodeState, readNodeState } from '../../ctdb/node-state.ts';
+import { type FenceProcess, findFence } from '../../inspect/fence.ts';
+import { type NodeStatus, readNodeStatus } from '../../ctdb/nodes.ts';
+import type { Lock } from '../../inspect/lock.ts';
+import { describeNodesDown, downStateOf } from '../nodes-down.ts';
+
+/** Where CTDB does not run, only `isFenceEnabled` is defined. */
+export interface NodeView {
+  readonly state: NodeState | undefined;
+  readonly fence: FenceProcess | undefined;
+  readonly isFenceEnabled: boolean;
+  readonly nodes: readonly NodeStatus[] | undefined;
+}
+
+export async function readNode({ config }: Lock, run: RunCommand): Promise<NodeView> {
+  const [state, fence, nodes] = await Promise.all([readNodeState(run), findFence(run), readNodeStatus(run)]);
+  return { state, fence, isFenceEnabled: config.fence, nodes };
+}
+
+const NODE_STATES: Readonly<Record<NodeState, string>> = {
+  serving: 'not fenced',
+  fenced: 'fenced: serves no files until a leader recovers it',
+  banned: "banned, by the fence or by CTDB: serves no files; CTDB's log says why",
+  stopped: 'not fenced, but stopped until ctdb continue',
+  starting: 'not fenced, but waiting for its first recovery',
+};
+
+function fenceText(fence: FenceProcess, isEnabled: boolean): [Style, string] {
+  switch (fence.state) {
+    case 'running':
+      return isEnabled
+        ? ['green', `runs, pid ${fence.pid}`]
+        : ['yellow', `runs, pid ${fence.pid}; with fence = no it never stops this node`];
+    case 'pending':
+      return ['yellow', `starts with the first recovery, and ${fence.reason}`];
+    case 'absent':
+      return ['red', `does not run: ${fence.reason}; see ctdb_etcd_lock check`];
+    case 'unknown':
+      return ['yellow', `unknown: ${fence.reason}`];
+  }
+}
+
+function nodesText(nodes: NodeView['nodes']): [Style, string] {
+  if (nodes === undefined) return ['yellow', 'unknown: a node is silent, or this one is cut off'];
+  const down = describeNodesDown(nodes);
+  return down === '' ? ['green', `${nodes.length} of ${nodes.length} active`] : ['yellow', down];
+}
+
+export function nodeFields(
+  { state, fence, isFenceEnabled, nodes }: NodeView,
+  out: Output,
+): [label: string, value: string][] {
+  const field = (label: string, [style, text]: [Style, string]): [string, string] => [
+    label,
+    paint(out, style, printable(text)),
+  ];
+  return [
+    ...(state
+      ? [
+          field('Nodes', nodesText(nodes)),
+          field('Node', [state === 'serving' ? 'green' : 'red', NODE_STATES[state]]),
+        ]
+      : []),
+    ...(fence ? [field('Fence', fenceText(fence, isFenceEnabled))] : []),
+  ];
+}
+
+export function nodeJson({ state, fence, isFenceEnabled, nodes }: NodeView): object {
+  return {
+    node_state: state ?? null,
+    fence: fence ? { pid: null, reason: null, ...fence, enabled: isFenceEnabled } : null,
+    nodes:
+      nodes?.map((node) => ({
+        pnn: node.pnn,
+        address: node.address,
+        state: downStateOf(node) ?? 'active',
+      })) ?? null,
+  };
+}

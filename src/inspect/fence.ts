@@ -1,0 +1,45 @@
+/** Whether the fence runs on this node. The fence is not asked: a process that hangs would not say so. */
+import { readFileSync } from 'node:fs';
+import type { RunCommand } from '../base/command.ts';
+import { isDown, noAnswerOf } from '../ctdb/daemon.ts';
+import { readRunState } from '../ctdb/node-state.ts';
+import { outputOf, runCtdb } from '../ctdb/tool.ts';
+import { FENCE_TITLE } from '../fence/launcher.ts';
+import { listProcesses, type ProcessEntry, unlessGone } from '../process/process-table.ts';
+
+export type FenceProcess =
+  | { readonly state: 'running'; readonly pid: number }
+  /** `pending`: none runs, and none is due yet. The reason is a sentence without its period. */
+  | { readonly state: 'absent' | 'pending' | 'unknown'; readonly reason: string };
+
+/**
+ * The fence has its title only while it is connected to ctdbd and understands it. `ctdb process-exists` must not be used
+ * instead: a banned ctdbd closes the connection of the process that it is asked about.
+ * @returns undefined where CTDB does not run
+ */
+export async function findFence(run: RunCommand): Promise<FenceProcess | undefined> {
+  const [outcome, runState] = await Promise.all([runCtdb(run, ['getpid']), readRunState(run)]);
+  const ctdbdPid = outputOf(outcome);
+  if (ctdbdPid === undefined && isDown(noAnswerOf(outcome))) return undefined;
+  const processes = unlessGone(listProcesses) ?? [];
+  const fences = processes.filter((one) => isFence(one, ctdbdPid));
+  const running = fences.find(({ state }) => !/t/i.test(state));
+  if (running !== undefined) return { state: 'running', pid: running.pid };
+  if (fences[0] !== undefined) return { state: 'absent', reason: `its process ${fences[0].pid} is stopped` };
+  if (ctdbdPid === undefined) return { state: 'unknown', reason: noAnswerOf(outcome).reason };
+  if (!processes.some(({ pid, name }) => String(pid) === ctdbdPid && name === 'ctdbd'))
+    return { state: 'unknown', reason: "/proc does not show the processes of this node's CTDB" };
+  if (runState !== undefined && runState !== 'RUNNING')
+    return { state: 'pending', reason: `CTDB is in its run state ${runState}` };
+  return { state: 'absent', reason: 'none is connected to ctdbd' };
+}
+
+/** Any user can give a process that title, a host sees the fences of its containers, and test mode has several ctdbd. */
+function isFence({ pid, name, state }: ProcessEntry, ctdbdPid: string | undefined): boolean {
+  if (name !== FENCE_TITLE || state === 'Z') return false;
+  const read = (file: string): string | undefined =>
+    unlessGone(() => readFileSync(`/proc/${pid}/${file}`, 'latin1'));
+  const status = read('status') ?? '';
+  if (!/^Uid:\s*0\s/m.test(status) || /^NSpid:\s*\d+\t\d/m.test(status)) return false;
+  return ctdbdPid === undefined || (read('environ')?.split('\0').includes(`CTDBD=${ctdbdPid}`) ?? true);
+}
