@@ -25,12 +25,10 @@ const openFiles = (pid) =>
 
 const TOOK = /^Took cluster lock/;
 
-// Isolated, without the lock and still leader in its own eyes, a node bans itself.
 const CUT_OFF = [
   /cannot reach nodes \d, \d.*\[fence-no-etcd\]/,
   /High RECLOCK latency/,
   /Unable to take cluster lock - (timeout|unknown error)/,
-  /^node (\d): Banning node \1 /,
 ];
 
 // One cluster for all: each test finds every node OK and leaves it so.
@@ -119,12 +117,12 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
     { name: 'leader dies', seconds: 16, limitS: 16 },
     // The others miss it after 29 s. The node fences itself before that.
     { name: 'leader is cut off', seconds: 45, limitS: 45, except: CUT_OFF },
-    // The holder releases the lock. When ctdbd wakes, CTDB or the fence bans its node.
+    // The fence ends the holder, and stops the node.
     {
       name: 'leader has ctdbd frozen',
       seconds: 40,
       limitS: 45,
-      except: [...CUT_OFF, /\[fence-other-side\]/],
+      except: [...CUT_OFF, /\[fence-ctdbd\]/],
     },
     // Without another round of CTDB, which is 5 s.
     { name: 'helper gets SIGKILL', seconds: 0, limitS: 4.5 },

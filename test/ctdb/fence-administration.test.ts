@@ -6,9 +6,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../support/wait.ts';
 import { HELPER } from './support/cluster.ts';
 import { SECOND_PORT } from './support/node.ts';
-import { followerIsCutOff, leaderIsCutOff, stopsOf } from './support/scripts.ts';
+import { followerIsCutOff, stopsOf } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
-import { BANNED, GIVEN_UP } from './support/log.ts';
+import { BANNED, GIVEN_UP, RECOVERED } from './support/log.ts';
 import { seconds } from './support/trial.ts';
 
 // Longer than a ban of the fence.
@@ -87,7 +87,15 @@ stage('the fence and the administrator', {}, (scene) => {
     'fence = no holds for a leader that runs already, and both sides grant one file',
     async (trial, play) => {
       await turnFenceOff(trial);
-      const { faults } = await play({ ...leaderIsCutOff(trial), tolerated: WITHOUT_FENCE });
+      const { leader, network } = trial;
+      // One after the other, or CTDB's own ban could come first and hide a stop.
+      const fault = async () => {
+        await network.cut(leader, 'nodes');
+        await trial.awaitLine(RECOVERED, [leader]);
+        await network.cut(leader, 'etcd');
+      };
+      const plans = trial.plansOf(leader, trial.other);
+      const { faults } = await play({ lost: [leader], plans, fault, tolerated: WITHOUT_FENCE });
       assert.deepEqual(stopsOf(trial), []);
       // This also shows that the witnesses see a loss.
       for (const kind of ['granted twice', 'records lost'])
@@ -179,10 +187,11 @@ stage('the fence and the administrator', {}, (scene) => {
 // From 4.22 on, each call of `ctdb` fails without a ctdb.conf that it can load.
 stage('on CTDB 4.22, a follower is cut off', { release: 'trixie' }, (scene) => {
   for (const [name, change] of [
-    ['has a typo', (file) => appendFile(file, '  leader timout = 8\n')],
+    ['has a typo', (file) => appendFile(file, '  transport = tpc\n')],
+    // Lost storage gives an error such as EIO. So does this path, while a file that is only missing is none for CTDB.
     [
       'is a link into the lost storage',
-      (file) => rm(file).then(() => symlink('/shared/lost/ctdb.conf', file)),
+      (file) => rm(file).then(() => symlink('/dev/null/ctdb.conf', file)),
     ],
   ])
     scene.long(`and its ctdb.conf ${name}`, async (trial, play) => {

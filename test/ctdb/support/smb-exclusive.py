@@ -2,13 +2,14 @@
 
 A client never opens the file again: it ends with its session. Two that are granted one file write over each other's records.
 
-Usage: smb-exclusive.py SHARE ask|write NAME,ADDRESS,FILE…
-  ask    the clients connect, and wait for the end of standard input before they ask
-  write  they wait for it when they have the file, before they write
-Prints one JSON object a line: {"name", "atMs", "event"}. The events are "connected", "granted", "record" with "text" and
-"sentMs", and "ended" with "error".
+Usage: smb-exclusive.py SHARE ask|N NAME,ADDRESS,FILE…
+  ask  the clients connect, and wait for the end of standard input before they ask
+  N    they wait for it after so many records
+Prints one JSON object a line: {"name", "atMs", "event"}. The events are "connected", "refused", "granted", "record" with
+"text" and "sentMs", and "ended" with "error".
 """
 
+import itertools
 import json
 import os
 import sys
@@ -18,9 +19,10 @@ from samba import NTSTATUSError, credentials, ntstatus
 from samba.samba3 import libsmb_samba_internal as libsmb
 from samba.samba3 import param
 
-share, waits_to, *clients = sys.argv[1:]
+share, waits_at, *clients = sys.argv[1:]
 
 LENGTH = 64
+LARGEST_FILE = 1 << 20
 PAUSE_S = 0.1
 RECONNECT_S = 1
 READ_AND_WRITE = 0x3
@@ -40,8 +42,8 @@ def tell(event, **more):
     os.write(1, (json.dumps({'name': name, 'atMs': time.time() * 1000, 'event': event, **more}) + '\n').encode())
 
 
-def wait_to(step):
-    if step == waits_to:
+def wait_at(step):
+    if step == waits_at:
         os.read(0, 1)
 
 
@@ -62,6 +64,7 @@ def ask(connection):
             return connection, connection.create(path, DesiredAccess=READ_AND_WRITE, ShareAccess=0)
         except NTSTATUSError as error:
             if error.args[0] == ntstatus.NT_STATUS_SHARING_VIOLATION:
+                tell('refused')
                 time.sleep(PAUSE_S)
             else:
                 connection.settimeout(1)  # for the library's farewell, which nobody may hear
@@ -70,14 +73,11 @@ def ask(connection):
 
 
 def append(connection, file):
-    # The first line says where the records end.
-    place = int(connection.read(file, 0, LENGTH))
-    wait_to('write')
-    while True:
-        text, sent_ms = f'{name} {place}'.ljust(LENGTH - 1, '.'), time.time() * 1000
-        connection.write(file, f'{text}\n'.encode(), place)
-        place += LENGTH
-        connection.write(file, f'{place:<{LENGTH - 1}}\n'.encode(), 0)
+    place = len(connection.read(file, 0, LARGEST_FILE))
+    for count in itertools.count():
+        wait_at(str(count))
+        text, sent_ms = f'{name} {count}'.ljust(LENGTH - 1, '.'), time.time() * 1000
+        connection.write(file, f'{text}\n'.encode(), place + count * LENGTH)
         tell('record', text=text, sentMs=sent_ms)
         time.sleep(PAUSE_S)
 
@@ -86,7 +86,7 @@ for client in clients:
     if os.fork() == 0:
         name, address, path = client.split(',')
         connection = connect()
-        wait_to('ask')
+        wait_at('ask')
         connection, file = ask(connection)
         tell('granted')
         try:

@@ -136,7 +136,7 @@ export class Trial {
     faults.push(...outcomes.flatMap(faultsOfClients), ...this.#faultsInLogs(mayStop));
     const stops = this.stops();
     const gone = [...lost, ...stops.map(({ node }) => node)];
-    const gaps = outcomes.flatMap(({ witness, gapMs }) => (gone.includes(witness.node) ? (gapMs ?? []) : []));
+    const gaps = outcomes.flatMap(({ witness, gapMs }) => gapMs < 0 || (gapMs >= 0 && gone.includes(witness.node)) ? gapMs : []);
     // A ctdbd that hangs logs the fence's line when it wakes.
     const stopOf = ({ node, id, atMs }) => {
       const ends = outcomes.flatMap(({ witness }) => (witness.node === node ? (witness.endedMs ?? []) : []));
@@ -144,7 +144,7 @@ export class Trial {
     };
     const figures = [
       ...stops.map(stopOf),
-      gaps.length === 0 ? 'no rival gets a file' : `${seconds(Math.min(...gaps))} from last write to grant`,
+      ...(gaps.length === 0 ? [] : [`${seconds(Math.min(...gaps))} from last write to grant`]),
       `${sum(outcomes, 'lost')} of ${sum(outcomes, 'acknowledged')} records lost`,
       `fault of ${seconds(endMs - fromMs)}`,
       ...(faults.some(({ kind }) => kind === 'not back') ? [] : [`back after ${seconds(backMs - endMs)}`]),
@@ -205,7 +205,7 @@ export class Trial {
 }
 
 function faultsOfClients({ witness, rival, lost, gapMs }) {
-  const where = `node ${witness.node.pnn}, ${witness.address === witness.node.address ? 'own' : 'public'} address`;
+  const where = `node ${witness.node.pnn} at ${witness.address}`;
   return [
     gapMs < 0 && {
       kind: 'granted twice',

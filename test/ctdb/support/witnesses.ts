@@ -60,7 +60,8 @@ export class Witnesses {
     const { shared, witnessMachine } = this.#ctdb;
     await copyFile(new URL('./smb-exclusive.py', import.meta.url), join(shared, 'smb-exclusive.py'));
     for (const { witness } of this.pairs) {
-      await writeFile(join(shared, 'data', witness.file), `${'64'.padEnd(63)}\n`);
+      // Not empty, or the first read would fail.
+      await writeFile(join(shared, 'data', witness.file), '\n');
       // The witness is behind its node's switch: the gratuitous ARP of the node that takes the address over does not reach it.
       if (this.#ctdb.publicAddresses.includes(witness.address))
         await witnessMachine.pinNeighbor(witness.address, witness.node);
@@ -69,19 +70,20 @@ export class Witnesses {
     const [witnessesOf, rivalsOf] = ['witness', 'rival'].map(
       (role) => (pairs) => pairs.flatMap((pair) => pair[role] ?? []),
     );
-    this.#launch(witnessesOf(writing), 'write')?.end();
-    this.#gates.resting = this.#launch(witnessesOf(resting), 'write');
-    await this.until('the witnesses have their files', ({ witness }) => witness.grantedMs !== undefined);
+    this.#launch(witnessesOf(writing), String(RECORDS_AHEAD))?.end();
+    this.#gates.resting = this.#launch(witnessesOf(resting), String(RECORDS_AHEAD));
     this.#gates.rivals = this.#launch(rivalsOf(writing), 'ask');
-    this.#launch(rivalsOf(resting), 'ask')?.end();
+    const early = this.#launch(rivalsOf(resting), 'ask');
     await this.until(
-      'the witnesses write, and the rivals are connected',
-      ({ witness, rival, rests }) =>
-        (rests || witness.records.length >= RECORDS_AHEAD) && (rival === undefined || rival.isConnected),
+      'the witnesses have written, and the rivals are connected',
+      ({ witness, rival }) => witness.records.length >= RECORDS_AHEAD && (rival === undefined || rival.isConnected),
     );
+    if (early === undefined) return;
+    early.end();
+    await this.until('the early rivals have asked', ({ rests, rival }) => !rests || rival.wasRefused);
   }
 
-  /** Starts the clients, and returns the stream at whose end they go on with `step`. */
+  /** Starts the clients, and returns the stream at whose end they go on from `step`. */
   #launch(clients, step) {
     if (clients.length === 0) return undefined;
     const specs = clients.map(({ name, address, file }) => [name, address, file].join());
@@ -93,6 +95,7 @@ export class Witnesses {
       const { name, event, ...said } = JSON.parse(line);
       const client = clients.find((one) => one.name === name);
       if (event === 'connected') client.isConnected = true;
+      if (event === 'refused') client.wasRefused = true;
       if (event === 'granted') client.grantedMs = said.atMs;
       if (event === 'record') client.records.push(said);
       if (event === 'ended') Object.assign(client, { endedMs: said.atMs, error: said.error });
@@ -137,7 +140,7 @@ export class Witnesses {
       );
       const acknowledged = [...witness.records, ...(rival?.records ?? [])];
       // A write that was sent before the grant and acknowledged after it proves nothing.
-      const lastMs = witness.records.at(-1)?.sentMs ?? witness.grantedMs;
+      const lastMs = witness.records.at(-1).sentMs;
       return {
         witness,
         rival,
