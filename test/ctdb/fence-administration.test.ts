@@ -1,6 +1,6 @@
 // The fence beside what an administrator does: settings, bans, other servers on the node, and `handover`.
 import assert from 'node:assert/strict';
-import { appendFile, mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../support/wait.ts';
@@ -19,8 +19,9 @@ async function changeFile(trial, node, name, change) {
   const file = join(node.plan.directory, 'etc', name);
   const text = await readFile(file);
   trial.defer(async () => {
-    await rm(file);
-    await writeFile(file, text, { mode: 0o600 });
+    // In one step, because the fence reads it meanwhile.
+    await writeFile(`${file}.new`, text, { mode: 0o600 });
+    await rename(`${file}.new`, file);
   });
   await change(file);
 }
@@ -118,7 +119,9 @@ stage('the fence and the administrator', {}, (scene) => {
     const { other, network } = trial;
     const fault = async () => {
       await network.cut(other, 'nodes');
-      trial.defer(() => other.run('ctdb', ['unban']));
+      // The tool fails until the node has a neighbor again.
+      const unban = async () => (await other.run('ctdb', ['unban'])).status === 0;
+      trial.defer(() => waitFor('the ban is lifted', unban, { withinMs: 60_000, everyMs: 500 }));
       // The ban takes effect at once. The tool then waits for a leader.
       await other.run('ctdb', ['-T', '1', 'ban', '600']);
     };
@@ -189,10 +192,7 @@ stage('on CTDB 4.22, a follower is cut off', { release: 'trixie' }, (scene) => {
   for (const [name, change] of [
     ['has a typo', (file) => appendFile(file, '  transport = tpc\n')],
     // Lost storage gives an error such as EIO. So does this path, while a file that is only missing is none for CTDB.
-    [
-      'is a link into the lost storage',
-      (file) => rm(file).then(() => symlink('/dev/null/ctdb.conf', file)),
-    ],
+    ['is a link into the lost storage', (file) => rm(file).then(() => symlink('/dev/null/ctdb.conf', file))],
   ])
     scene.long(`and its ctdb.conf ${name}`, async (trial, play) => {
       const { other, network } = trial;

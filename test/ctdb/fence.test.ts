@@ -154,6 +154,8 @@ stage('no acknowledged write is lost', {}, (scene) => {
     });
 });
 
-stage('with lock_ttl = 60, no acknowledged write is lost', { settings: { lock_ttl: 60 } }, (scene) =>
-  scene.long('the leader loses the nodes and etcd', (trial, play) => play(leaderIsCutOff(trial))),
+stage(
+  'with lock_ttl = 30, no acknowledged write is lost',
+  { settings: { lock_ttl: 30, refresh: 1 } },
+  (scene) => scene.long('the leader loses the nodes and etcd', (trial, play) => play(leaderIsCutOff(trial))),
 );

@@ -136,7 +136,9 @@ export class Trial {
     faults.push(...outcomes.flatMap(faultsOfClients), ...this.#faultsInLogs(mayStop));
     const stops = this.stops();
     const gone = [...lost, ...stops.map(({ node }) => node)];
-    const gaps = outcomes.flatMap(({ witness, gapMs }) => gapMs < 0 || (gapMs >= 0 && gone.includes(witness.node)) ? gapMs : []);
+    const gaps = outcomes.flatMap(({ witness, gapMs }) =>
+      gapMs < 0 || (gapMs >= 0 && gone.includes(witness.node)) ? gapMs : [],
+    );
     // A ctdbd that hangs logs the fence's line when it wakes.
     const stopOf = ({ node, id, atMs }) => {
       const ends = outcomes.flatMap(({ witness }) => (witness.node === node ? (witness.endedMs ?? []) : []));

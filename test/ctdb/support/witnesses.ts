@@ -76,7 +76,8 @@ export class Witnesses {
     const early = this.#launch(rivalsOf(resting), 'ask');
     await this.until(
       'the witnesses have written, and the rivals are connected',
-      ({ witness, rival }) => witness.records.length >= RECORDS_AHEAD && (rival === undefined || rival.isConnected),
+      ({ witness, rival }) =>
+        witness.records.length >= RECORDS_AHEAD && (rival === undefined || rival.isConnected),
     );
     if (early === undefined) return;
     early.end();
