@@ -37,18 +37,20 @@ export interface Survey {
 function failureOf(url: string, error: unknown): Failure {
   const { code } = systemReason(error);
   if (code === 'ECONNREFUSED') return { url, kind: 'refused', reason: 'connection refused' };
-  // OpenSSL's codes, such as CERT_SIGNATURE_FAILURE and ERR_SSL_TLSV1_ALERT_UNKNOWN_CA.
+  // OpenSSL's codes, such as CERT_SIGNATURE_FAILURE. After a semicolon, Node.js adds advice on its own options.
   if (/CERT|SIGNATURE|SSL|TLS/.test(code))
-    return { url, kind: 'foreign', reason: `TLS: ${errorText(error)}` };
+    return { url, kind: 'foreign', reason: `TLS: ${errorText(error).replace(/;.*/, '')}` };
   const reason = code === 'ABORT_ERR' ? `no answer in ${PROBE_TIMEOUT_MS / 1_000} s` : errorText(error);
   return { url, kind: 'silent', reason: code.startsWith('E') ? code : reason };
 }
 
-/** `10.0.0.2:2380 (connection refused), …` */
+/** `10.0.0.2:2380, 10.0.0.3:2380 (connection refused), …` */
 export const failuresText = (failures: readonly Failure[]): string =>
-  failures.map(({ url, reason }) => `${url.replace('https://', '')} (${reason})`).join(', ');
+  [...Map.groupBy(failures, ({ reason }) => reason)]
+    .map(([reason, same]) => `${same.map(({ url }) => new URL(url).host).join(', ')} (${reason})`)
+    .join(', ');
 
-export const gatewayAt = (url: string, { ca }: Bundle, pem: string): Gateway => ({
+const gatewayAt = (url: string, { ca }: Bundle, pem: string): Gateway => ({
   url,
   timeoutMs: PROBE_TIMEOUT_MS,
   tls: { ca, cert: pem, key: pem },
@@ -81,7 +83,7 @@ export async function survey(urls: readonly string[], bundle: Bundle): Promise<S
   };
 }
 
-export const otherMembersOf = ({ cluster, node }: Bundle): Node[] =>
+const otherMembersOf = ({ cluster, node }: Bundle): Node[] =>
   membersOf(cluster).filter(({ name }) => name !== node.name);
 
 export const surveyOthers = (bundle: Bundle): Promise<Survey> =>

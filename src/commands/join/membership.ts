@@ -171,7 +171,7 @@ export async function isStillLearner(bundle: Bundle): Promise<boolean> {
   if (own?.peerURLs?.includes(peerUrl(bundle.node)) === true) return own.isLearner === true;
   throw new SetupError(
     'join-removed',
-    `the member on this node has been removed from the cluster`,
+    'the member on this node has been removed from the cluster',
     `if ${bundle.node.name} is retired or replaced, run leave; to bring it back, run systemctl stop ${SERVICE}, move ${STATE_DIRECTORY} away, and add --replace`,
   );
 }
