@@ -42,7 +42,10 @@ const GHOST_MS = 10_000;
 // CTDB logs how long a helper took if that exceeds RecLockLatencyMs. It would wait 10 s between two recoveries.
 const TIMED = { RecLockLatencyMs: 1, RerecoveryTimeout: 0 };
 const ACQUIRED = /^High RECLOCK latency ([\d.]+)s for operation recd reclock/;
-const CONTENDED = /^High RECLOCK latency ([\d.]+)s for operation daemon reclock/;
+const CONTENDED =
+  /^High RECLOCK latency ([\d.]+)s for operation daemon reclock|Time out getting recovery lock/;
+// On an overloaded machine ctdbd stops waiting for its helper after this long, and logs no latency.
+const CHECK_LIMIT_S = 5;
 
 /** Ours comes first. `release` names a root in .cache/ctdb. */
 const HELPERS = [
@@ -55,7 +58,7 @@ const HELPERS = [
 async function withClusters(etcd, options, measure) {
   await using stack = new AsyncDisposableStack();
   const start = async ({ lock, release }, index) => {
-    const settings = { locks_dir: `_bench${options.nodes}_${index}` };
+    const settings = { netbios_name: 'FILES', locks_dir: `_bench${options.nodes}_${index}` };
     return stack.use(await CtdbCluster.start({ ...options, lock, release, etcd, settings }));
   };
   return await measure(await Promise.all(HELPERS.map(start)));
@@ -66,7 +69,8 @@ async function timeElection(cluster) {
   const [node] = cluster.nodes;
   const from = node.log.end;
   process.kill((await waitFor('a helper holds the lock', () => node.holder())).pid, 'SIGTERM');
-  const tookMs = async (line) => line.exec((await node.log.awaitLine(line, from)).text)[1] * 1_000;
+  const tookMs = async (line) =>
+    (line.exec((await node.log.awaitLine(line, from)).text)[1] ?? CHECK_LIMIT_S) * 1_000;
   const times = { acquireMs: await tookMs(ACQUIRED), contendMs: await tookMs(CONTENDED) };
   await cluster.allOk();
   return times;
@@ -151,7 +155,8 @@ ${tableOf(figures, version)}
 - *Times* are CTDB's own, from the start of a helper to its answer: medians of ${rounds} elections in a cluster of one node.
 - *Memory* (\`Private_Dirty\`) and *processor time* are those of three nodes at rest, over ${holdS} s. They count all our
   processes: holder, watchdog, fence and shells. The Python helper runs only on the leader, and does not fence.
-- All clusters share one etcd with three members, without TLS.
+- All clusters share one etcd with three members, without TLS. This helper has its \`netbios_name\`; the Python helper
+  always asks \`testparm\`.
 
 \`npm run bench -- --publish\` wrote this page on ${new Date().toISOString().slice(0, 10)}: ${cpus().length} × ${cpus()[0].model.trim()}, Linux ${release()}, load ${loadBefore.toFixed(1)} before.
 It needs root, and about five minutes. [Operations](operations.md#what-users-notice) has the pauses that clients see.
