@@ -25,6 +25,7 @@ export interface DaemonState {
   /** The whole length of the present ban; 0 without one. */
   readonly banS: number;
   readonly mayBan: boolean;
+  readonly mayLead: boolean;
   /** KeepaliveInterval × KeepaliveLimit: no node is given up sooner after its last packet. */
   readonly deadMs: number;
   /** Those that ctdbd manages, wherever they are now. */

@@ -143,6 +143,7 @@ export class Observer {
         pnn: state.pnn,
         silentMs: this.silentMs(nowMs),
         hasVote: state.vnnMap.includes(state.pnn),
+        mayLead: state.mayLead,
         isServing: state.isRecovered && state.runState === 'running',
       },
       peers,

@@ -27,7 +27,10 @@ export interface Holder {
 
 export interface Facts {
   readonly limits: Limits;
-  readonly self: Pick<Peer, 'pnn' | 'silentMs' | 'hasVote'> & { readonly isServing: boolean };
+  readonly self: Pick<Peer, 'pnn' | 'silentMs' | 'hasVote'> & {
+    readonly isServing: boolean;
+    readonly mayLead: boolean;
+  };
   readonly peers: readonly Peer[];
   /** Undefined when the lock is free, or has not been read yet. */
   readonly holder: Holder | undefined;
@@ -69,7 +72,12 @@ export function decide(facts: Facts): Verdict {
 
   const yields = lost.some((peer) => outranks(peer, self)) ? 'fence-half-cut' : undefined;
   const ifNoHolder = isDue && !winsVote(facts, away) ? 'fence-no-lock' : undefined;
-  if (holder === undefined || holder.isRenewing === false) return yields ?? ifNoHolder ?? 'no-holder';
+  if (holder === undefined || holder.isRenewing === false) {
+    // A stopped node that cannot take the lock must not outrank the only one that can.
+    const isInTheWay =
+      !self.isServing && !self.mayLead && lost.some(({ standing }) => standing !== undefined);
+    return isInTheWay ? 'fence-half-cut' : (yields ?? ifNoHolder ?? 'no-holder');
+  }
 
   const isFar = !isNear(holder.pnn) && (holder.pnn !== undefined || isDue);
   const ifHolder = isFar ? 'fence-other-side' : undefined;

@@ -47,5 +47,6 @@ export const RENEWAL_SHOWS_MS = 1_000 + 3 * STEP_MS;
 
 /** With a longer `refresh` the fence cannot tell a dead leader from a partition in time, and stops the node to be safe. */
 export function longestRefreshMs(deadMs: number): number {
-  return limitsOf(deadMs).lastMomentMs - QUIET_MS - 2 * STEP_MS - RENEWAL_SHOWS_MS;
+  const firstReadingMs = QUIET_MS + 1_000;
+  return limitsOf(deadMs).lastMomentMs - firstReadingMs - RENEWAL_SHOWS_MS;
 }

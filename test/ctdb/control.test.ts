@@ -28,7 +28,6 @@ describe("ctdbd's socket", { concurrency: true }, () => {
         hasBroadcasts,
         setTunable: (name, value) => node.ctdb('setvar', name, String(value)),
         turnLeaderRoleOff: () => node.ctdb(hasBroadcasts ? 'setleaderrole' : 'setrecmasterrole', 'off'),
-        mayLead: async () => /^(LEADER|RECMASTER): YES/m.test(await node.ctdb('getcapabilities')),
         isRecoveryDeferred: (seconds) =>
           readFileSync(node.log.file, 'latin1').includes(`Disabling recoveries for ${seconds} seconds`),
         stop: () => node.run('/usr/bin/ctdb', ['-T', '5', 'stop']),

@@ -49,7 +49,7 @@ export async function checkControlContract(bed) {
       vnnMap: [0, 1],
       publicAddresses: PUBLIC_ADDRESSES,
       ...{ runState: 'running', isRecovered: true, isRecovering: false, isFrozen: false, isStopped: false },
-      ...{ banS: 0, mayBan: true, deadMs: 25_000 },
+      ...{ banS: 0, mayBan: true, mayLead: true, deadMs: 25_000 },
     },
   );
 
@@ -68,8 +68,9 @@ export async function checkControlContract(bed) {
   await until('the keepalive has changed', ({ deadMs }) => deadMs === 35_000);
 
   await bed.turnLeaderRoleOff();
+  await until('the leader role is off', ({ mayLead }) => !mayLead);
   client.turnLeaderRoleOn();
-  await waitFor('the leader role is on', bed.mayLead);
+  await until('the leader role is on', ({ mayLead }) => mayLead);
 
   client.ban(0, 200);
   const banned = await until('the node is frozen', ({ isFrozen }) => isFrozen);

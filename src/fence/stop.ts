@@ -1,0 +1,92 @@
+/** Stops this node, and keeps it stopped. After the ban it stays frozen until a leader's recovery takes it back. */
+import type { Daemon, DaemonState } from '../ctdb/control-port.ts';
+import type { Machine } from './machine.ts';
+import { BAN_S, ETCD_TIMEOUT_MS, PING_MS, RENEW_MS, STEP_MS } from './timing.ts';
+
+// Longer than a fence on the other side can overlook that this node has taken the lock, also just before the next renewal.
+const DEFER_S = Math.ceil((ETCD_TIMEOUT_MS + RENEW_MS + 3 * STEP_MS) / 1_000);
+
+interface Tools {
+  readonly daemon: Pick<Daemon, 'ban' | 'deferRecovery'>;
+  readonly machine: Pick<Machine, 'endSessions' | 'removeAddresses'>;
+  readonly now: () => number;
+}
+
+export class Stop {
+  readonly #tools: Tools;
+  #isStopped = false;
+  #mayHaveSessions = false;
+  #hasActedAlone = false;
+  #endedAtMs = -Infinity;
+  #bannedAtMs = -Infinity;
+  #deferredAtMs = -Infinity;
+
+  constructor(tools: Tools) {
+    this.#tools = tools;
+  }
+
+  /** From `begin` until a recovery has taken the node back. */
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  /** The sessions have to be killed once more, as soon as the databases are frozen. */
+  get isUnfinished(): boolean {
+    return this.#mayHaveSessions;
+  }
+
+  /** A ban alone is not enough: it leaves open files to clients of the node's own address. */
+  begin(): void {
+    this.#isStopped = this.#mayHaveSessions = true;
+    this.#endSessions();
+  }
+
+  /** Call it with each state of ctdbd, at once: a ban replaces any other, so it has to be based on the present one. */
+  onState(state: DaemonState, hasCause: boolean): void {
+    const isBeforeBan = this.#hasActedAlone; // it was asked for before ctdbd hung
+    this.#hasActedAlone = false;
+    if (state.isRecovered && !hasCause && !isBeforeBan) this.#isStopped = this.#mayHaveSessions = false;
+    const isBanned = this.#ban(state, hasCause);
+    // Until a ban has frozen the databases, a new session can open a file.
+    if (this.#mayHaveSessions || (hasCause && !state.isFrozen)) this.#endSessions();
+    this.#mayHaveSessions = this.#isStopped && (!state.isFrozen || (isBanned && state.banS === 0));
+  }
+
+  /** For a cause while ctdbd hangs. It drops no addresses then, and finds the ban when it wakes. */
+  withoutCtdbd(state: DaemonState): void {
+    // A client that connects meanwhile waits for ctdbd, and would race with the ban.
+    if (this.#tools.now() - this.#endedAtMs >= PING_MS) this.#endSessions();
+    if (this.#hasActedAlone) return;
+    this.#hasActedAlone = true;
+    this.#tools.machine.removeAddresses(state.publicAddresses);
+    this.#ban(state, true);
+  }
+
+  /**
+   * A stopped node has to be able to take a free lock, because the lost nodes may be dead. If they are not, their fences need
+   * time to see the new holder before this node serves.
+   */
+  deferRecovery(): void {
+    const { daemon, now } = this.#tools;
+    if (!this.#isStopped || now() - this.#deferredAtMs < RENEW_MS) return;
+    this.#deferredAtMs = now();
+    daemon.deferRecovery(DEFER_S);
+  }
+
+  #endSessions(): void {
+    this.#endedAtMs = this.#tools.now();
+    this.#tools.machine.endSessions();
+  }
+
+  #ban({ pnn, banS, mayBan, isFrozen, isStopped }: DaemonState, hasCause: boolean): boolean {
+    const { daemon, now } = this.#tools;
+    // If a ban expires before the databases are frozen, CTDB bans the node for 300 s (samba, ctdb/server/ctdb_banning.c).
+    const isWanted = (hasCause && !isStopped) || (banS === BAN_S && !isFrozen);
+    const isForeign = banS > BAN_S;
+    const isDue = banS === 0 || now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2;
+    if (!isWanted || !mayBan || isForeign || !isDue) return false;
+    this.#bannedAtMs = now();
+    daemon.ban(pnn, BAN_S);
+    return true;
+  }
+}
