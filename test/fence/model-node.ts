@@ -1,0 +1,248 @@
+/**
+ * One node of the model: ctdbd's keepalive and bans, the sessions of smbd, and the shipped fence on top of them. It follows
+ * ctdb_keepalive.c and ctdb_banning.c in Samba's ctdb/server.
+ */
+import { SILENT_LOG } from '../../src/base/log.ts';
+import { Fence } from '../../src/fence/fence.ts';
+import { RenewalDetector } from '../../src/fence/lock-watch.ts';
+import { STEP_MS } from '../../src/fence/timing.ts';
+import { ModelRecoverd } from './model-recoverd.ts';
+
+export const addressOf = (pnn) => `10.0.0.${pnn + 1}`;
+
+// From its first recovery until ctdbd starts smbd: RerecoveryTimeout and 3 s (`ctdb_wait_until_recovered`).
+const STARTUP_MS = 13_000;
+
+// From a ban until the first of the databases that a new session needs is frozen.
+const FREEZE_MS = 200;
+
+export class ModelNode {
+  isAlive = true;
+  isHung = false;
+  reachesEtcd = true;
+  /** Clients have files open here, and write to them. */
+  hasSessions = true;
+  hasAddresses = true;
+  /** That of its last recovery; undefined after a start or a ban. */
+  generation = 0;
+  vnnMap;
+  isRecovering = false;
+  ban;
+  /** A locked record keeps one database from freezing until then. */
+  lockedUntilMs = 0;
+  bootedAtMs = -Infinity;
+  runningAtMs = 0;
+  /** By the other node's number: `{ isConnected, isHeard, missed, sinceMs }` */
+  peers;
+  recoverd;
+  #world;
+  #fence;
+  #reading;
+  #local = [];
+  #stepAtMs;
+  #keepaliveAtMs;
+  #nodeMap;
+  #freezesAtMs = 0;
+  #workedAtMs = 0;
+
+  constructor(world, pnn) {
+    const { size, random, profile } = world;
+    this.#world = world;
+    this.pnn = pnn;
+    this.vnnMap = Array.from({ length: size }, (_, each) => each);
+    this.peers = this.vnnMap.map(() => ({ isConnected: true, isHeard: true, missed: 0, sinceMs: -Infinity }));
+    this.#keepaliveAtMs = random.between(0, profile.intervalMs);
+    this.recoverd = new ModelRecoverd(world, this);
+    this.startFence(random.between(0, 2 * STEP_MS));
+  }
+
+  get isWorking() {
+    return this.isAlive && !this.isHung;
+  }
+
+  get isFrozen() {
+    return (
+      this.generation === undefined && this.#world.nowMs >= Math.max(this.#freezesAtMs, this.lockedUntilMs)
+    );
+  }
+
+  /** Starts the fence anew. */
+  startFence(delayMs) {
+    const world = this.#world;
+    [this.#fence, this.#reading, this.#local] = [undefined, undefined, []];
+    this.#stepAtMs = world.nowMs + delayMs;
+  }
+
+  #makeFence() {
+    const world = this.#world;
+    const daemon = {
+      readState: (onState) => this.#local.push(() => onState(this.#state())),
+      ping: (pnn, onAnswer) =>
+        this.#local.push(() => this.send(pnn, (other) => other.send(this.pnn, onAnswer))),
+      send: (to, note) =>
+        this.#local.push(() => {
+          // CTDB can deliver such a note over its next connection, and the node that gets it would stop.
+          if (to === 'all' && note.standing === 'serving' && this.ban !== undefined)
+            world.fail(`banned node ${this.pnn} says that it serves`);
+          this.send(to, (other) => other.#fence?.onNote(note));
+        }),
+      ban: (_, seconds) => this.#local.push(() => this.setBan(seconds)),
+      deferRecovery: (seconds) => this.#local.push(() => this.recoverd.defer(seconds)),
+    };
+    const machine = {
+      endSessions: () => {
+        this.hasSessions = false;
+        world.onStop(this);
+      },
+      removeAddresses: () => (this.hasAddresses = false),
+      helpers: () => (this.recoverd.holder === undefined ? [] : [Number(this.recoverd.holder.lock.key)]),
+      endHelper: () => this.recoverd.endHolder(),
+    };
+    const note = (id, text) =>
+      world.note(`node ${this.pnn}: ${typeof text === 'string' ? text : text()} [${id}]`);
+    return new Fence({
+      daemon,
+      machine,
+      now: () => world.nowMs,
+      log: world.isTracing ? { ...SILENT_LOG, error: note, detail: note } : SILENT_LOG,
+      readIsEnabled: (onValue) => onValue(true),
+      watchLock: (onView) => {
+        this.#reading = { onView, detector: new RenewalDetector() };
+        return () => (this.#reading = undefined);
+      },
+    });
+  }
+
+  #state() {
+    const { nowMs, profile } = this.#world;
+    this.#nodeMap ??= this.peers.map(({ isConnected }, pnn) => ({
+      pnn,
+      address: addressOf(pnn),
+      isDisconnected: !isConnected,
+    }));
+    return {
+      pnn: this.pnn,
+      nodes: this.#nodeMap,
+      vnnMap: this.vnnMap,
+      isRecovered: this.generation !== undefined,
+      isRecovering: this.isRecovering,
+      isFrozen: this.isFrozen,
+      isStopped: false,
+      runState: nowMs >= this.runningAtMs ? 'running' : 'starting',
+      banS: this.ban?.seconds ?? 0,
+      mayBan: true,
+      mayLead: this.recoverd.mayLead,
+      deadMs: profile.intervalMs * profile.limit,
+      publicAddresses: [],
+    };
+  }
+
+  /** `deliver` gets the receiving node. */
+  send(to, deliver) {
+    const { size, network } = this.#world;
+    for (let pnn = to === 'all' ? 0 : to; pnn < (to === 'all' ? size : to + 1); pnn += 1) {
+      if (pnn === this.pnn) deliver(this);
+      else if (this.peers[pnn].isConnected) network.send(this.pnn, pnn, deliver);
+    }
+  }
+
+  onBroadcast(pnn) {
+    this.#fence?.onLeader(pnn);
+  }
+
+  setConnected(pnn, isConnected) {
+    const world = this.#world;
+    if (this.peers[pnn].isConnected === isConnected) return;
+    this.peers[pnn] = { isConnected, isHeard: true, missed: 0, sinceMs: world.nowMs };
+    this.#nodeMap = undefined;
+    world.note(`node ${this.pnn} ${isConnected ? 'connects to' : 'gives up'} node ${pnn}`);
+  }
+
+  setBan(seconds) {
+    const world = this.#world;
+    const untilMs = world.nowMs + seconds * 1_000;
+    if (untilMs < this.ban?.untilMs) world.fail(`a ban of node ${this.pnn} is shortened`);
+    if (this.ban === undefined) world.note(`node ${this.pnn} is banned for ${seconds} s`);
+    // An assumption of docs/safety.md: no client gets a session and a file between a waking and its ban.
+    const isWaking = world.nowMs - this.#workedAtMs > FREEZE_MS;
+    if (this.generation !== undefined && !isWaking) this.#freezesAtMs = world.nowMs + FREEZE_MS;
+    this.ban = { seconds, untilMs };
+    [this.generation, this.isRecovering, this.hasAddresses] = [undefined, true, false];
+  }
+
+  recover(generation, vnnMap) {
+    Object.assign(this, { generation, vnnMap, isRecovering: false, hasAddresses: true });
+    this.runningAtMs = Math.min(this.runningAtMs, this.#world.nowMs + STARTUP_MS);
+  }
+
+  die() {
+    Object.assign(this, {
+      isAlive: false,
+      isHung: false,
+      hasSessions: false,
+      hasAddresses: false,
+      ban: undefined,
+    });
+    Object.assign(this, { generation: undefined, isRecovering: true, runningAtMs: Infinity });
+    this.recoverd.holder = undefined;
+    for (const pnn of this.peers.keys()) if (pnn !== this.pnn) this.setConnected(pnn, false);
+  }
+
+  boot() {
+    if (this.isAlive) return;
+    Object.assign(this, { isAlive: true, isOff: false, bootedAtMs: this.#world.nowMs });
+    this.recoverd = new ModelRecoverd(this.#world, this);
+    // An assumption of docs/safety.md: a node that answers has a fence, which passes notes on.
+    this.startFence(STEP_MS);
+  }
+
+  /** The fence and the holder are processes of their own, and run while ctdbd hangs. */
+  tickProcesses() {
+    const { nowMs, etcd } = this.#world;
+    this.recoverd.tickHolder();
+    if (nowMs < this.#stepAtMs) return;
+    this.#stepAtMs += STEP_MS;
+    this.#fence ??= this.#makeFence();
+    this.#fence.step();
+    if (this.reachesEtcd && etcd.hasQuorum)
+      this.#reading?.onView(this.#reading.detector.add(etcd.sample(nowMs)));
+  }
+
+  /** ctdbd reads its sockets. True if there was something. */
+  receive() {
+    const { nowMs, size, network } = this.#world;
+    let isBusy = this.#local.length > 0;
+    while (this.#local.length > 0) this.#local.shift()();
+    for (let pnn = 0; pnn < size; pnn += 1) {
+      const packets = this.peers[pnn].isConnected ? network.receive(pnn, this.pnn, nowMs) : undefined;
+      if (packets === undefined) continue;
+      isBusy = this.peers[pnn].isHeard = true;
+      for (const deliver of packets) deliver(this);
+    }
+    return isBusy;
+  }
+
+  tickDaemon() {
+    const world = this.#world;
+    const { nowMs, profile } = world;
+    this.#workedAtMs = nowMs;
+    if (nowMs >= this.#keepaliveAtMs) {
+      this.#keepaliveAtMs = nowMs + profile.intervalMs;
+      for (const [pnn, peer] of this.peers.entries()) {
+        if (pnn === this.pnn || !peer.isConnected) continue;
+        peer.missed = peer.isHeard ? 0 : peer.missed + 1;
+        peer.isHeard = false;
+        if (peer.missed >= profile.limit) this.setConnected(pnn, false);
+        else this.send(pnn, () => undefined);
+      }
+    }
+    if (nowMs >= this.ban?.untilMs) {
+      if (!this.isFrozen) world.fail(`CTDB bans node ${this.pnn} for 300 s: it is not frozen`);
+      this.ban = undefined;
+    }
+    this.recoverd.tick();
+    // Clients come back at once, also to the node's own address, and can open files until the databases are frozen.
+    if ((this.generation !== undefined || nowMs < this.#freezesAtMs) && nowMs >= this.runningAtMs)
+      this.hasSessions = true;
+  }
+}

@@ -1,0 +1,167 @@
+/** CTDB's recovery daemon and its holder: broadcasts, elections and recoveries, as in Samba's ctdb/server/ctdb_recoverd.c. */
+import { marginMsOf } from '../../src/config/timing.ts';
+
+const BROADCAST_MS = 1_000;
+
+// The shortest recovery, from the moment at which the leader has the lock.
+const RECOVERY_MS = 250;
+
+// An assumption of docs/safety.md: no recovery thaws a node sooner than this after it has connected.
+const JOIN_MS = 1_250;
+
+export class ModelRecoverd {
+  mayLead = true;
+  /** The node that it takes for the leader. */
+  leader;
+  /** `{ lock, renewedAtMs }` */
+  holder;
+  #world;
+  #node;
+  #heardAtMs;
+  #broadcastAtMs = 0;
+  #deferredUntilMs = 0;
+  #recoversAtMs;
+  #hasLostLock = false;
+  #isBanned = [];
+  /** The nodes that have not confirmed the recovery mode, with which an election begins. */
+  #awaited;
+
+  constructor(world, node) {
+    this.#world = world;
+    this.#node = node;
+    this.#heardAtMs = world.nowMs;
+  }
+
+  defer(seconds) {
+    this.#deferredUntilMs = this.#world.nowMs + seconds * 1_000;
+  }
+
+  take() {
+    const { etcd, nowMs, deadMs, nodes } = this.#world;
+    const node = this.#node;
+    if (this.holder === undefined) this.leader = undefined;
+    if (!this.mayLead || node.ban !== undefined) return;
+    // An assumption of docs/safety.md: a ctdbd that starts never had the connection that a silent node relies on.
+    const isMissed = (other) => other.hasSessions && !node.peers[other.pnn].isConnected;
+    if (nowMs - node.bootedAtMs < deadMs && nodes.some(isMissed)) return;
+    if (this.holder === undefined && node.reachesEtcd && etcd.hasQuorum) {
+      const lock = etcd.take(`10.0.0.${node.pnn + 1}`, nowMs);
+      this.holder = lock && { lock, renewedAtMs: nowMs };
+      if (lock) this.#world.note(`node ${node.pnn} takes the lock`);
+    }
+    if (this.holder !== undefined) [this.leader, this.#hasLostLock] = [node.pnn, false];
+  }
+
+  /** SIGTERM, or with `isKilled` SIGKILL, which leaves the key. */
+  endHolder(isKilled = false) {
+    const { etcd } = this.#world;
+    if (this.holder === undefined) return;
+    if (!isKilled && this.#node.reachesEtcd && etcd.hasQuorum && etcd.lock === this.holder.lock)
+      etcd.lock = undefined;
+    this.holder = undefined;
+    this.#hasLostLock = true;
+    this.#world.note(`node ${this.#node.pnn} has lost the lock`);
+  }
+
+  tickHolder() {
+    const { etcd, nowMs, profile } = this.#world;
+    const { holder } = this;
+    if (holder === undefined) return;
+    const ageMs = nowMs - holder.renewedAtMs;
+    if (ageMs >= profile.ttlMs - marginMsOf(profile.ttlMs)) this.endHolder(true);
+    else if (ageMs >= profile.refreshMs && this.#node.reachesEtcd && etcd.hasQuorum) {
+      holder.renewedAtMs = nowMs;
+      holder.lock.expiresAtMs = nowMs + profile.ttlMs;
+    }
+  }
+
+  #onBroadcast(pnn) {
+    this.#node.onBroadcast(pnn);
+    this.#heardAtMs = this.#world.nowMs;
+    if (pnn === undefined) this.take();
+    else this.leader = pnn;
+  }
+
+  #broadcast(pnn) {
+    this.#node.send('all', (other) => other.recoverd.#onBroadcast(pnn));
+  }
+
+  /** The nodes that it has as connected and not banned. It does not learn of the ban of a node that is silent. */
+  #active() {
+    const { nodes, network, nowMs } = this.#world;
+    const { pnn: own, peers } = this.#node;
+    for (const { pnn, ban, isWorking } of nodes)
+      if (isWorking && network.flows(pnn, own, nowMs) && network.flows(own, pnn, nowMs))
+        this.#isBanned[pnn] = ban !== undefined;
+    return nodes.filter(({ pnn }) => peers[pnn].isConnected && !this.#isBanned[pnn]);
+  }
+
+  tick() {
+    const { nowMs, profile } = this.#world;
+    const node = this.#node;
+    const isInactive = node.ban !== undefined;
+    if (nowMs >= this.#broadcastAtMs) {
+      this.#broadcastAtMs = nowMs + BROADCAST_MS;
+      if (isInactive || !this.mayLead) {
+        if (this.leader === node.pnn) this.leader = undefined;
+        this.endHolder();
+        this.#hasLostLock = false;
+      } else if (this.leader === node.pnn && this.#awaited === undefined) this.#broadcast(node.pnn);
+    }
+    if (this.#awaited !== undefined) this.#goOnWithElection();
+    else if (isInactive) this.#heardAtMs = Math.max(this.#heardAtMs, nowMs - profile.leaderTimeoutMs + 1_000);
+    else if (this.#hasLostLock || nowMs - this.#heardAtMs >= profile.leaderTimeoutMs) this.#startElection();
+    else if (this.leader === node.pnn && this.holder !== undefined) this.#recover();
+  }
+
+  #startElection() {
+    const node = this.#node;
+    const awaited = (this.#awaited = new Set(this.#active().map(({ pnn }) => pnn)));
+    this.#hasLostLock = false;
+    for (const pnn of [...awaited])
+      node.send(pnn, (other) => {
+        other.isRecovering = true;
+        other.send(node.pnn, () => awaited.delete(pnn));
+      });
+  }
+
+  /** The election waits for silent nodes, and fails when one of them is given up. */
+  #goOnWithElection() {
+    const world = this.#world;
+    const node = this.#node;
+    const awaited = [...this.#awaited];
+    const isOver = (pnn) => !node.peers[pnn].isConnected || node.peers[pnn].sinceMs > this.#heardAtMs;
+    if (!awaited.every(isOver)) return;
+    this.#awaited = undefined;
+    this.#heardAtMs = world.nowMs;
+    if (awaited.length === 0) this.#broadcast(undefined);
+    else if (this.leader === node.pnn && this.holder === undefined && node.ban === undefined) {
+      world.onLongBan(node);
+      this.leader = undefined;
+    }
+  }
+
+  /** A recovery needs an answer from each active node. */
+  #recover() {
+    const world = this.#world;
+    const { nowMs, network } = world;
+    const { pnn, peers, vnnMap } = this.#node;
+    const active = this.#active();
+    const isNeeded =
+      active.length !== vnnMap.length || active.some((one) => one.isRecovering || !vnnMap.includes(one.pnn));
+    const answers = (one) =>
+      one.pnn === pnn ||
+      (one.isWorking &&
+        one.peers[pnn].isConnected &&
+        nowMs - peers[one.pnn].sinceMs >= JOIN_MS &&
+        network.flows(pnn, one.pnn, nowMs) &&
+        network.flows(one.pnn, pnn, nowMs));
+    if (!isNeeded || nowMs < this.#deferredUntilMs || !active.every(answers)) this.#recoversAtMs = undefined;
+    else if (nowMs >= (this.#recoversAtMs ??= nowMs + RECOVERY_MS)) {
+      const members = active.map((one) => one.pnn);
+      world.note(`node ${pnn} recovers nodes ${members.join(', ')}`);
+      for (const one of active) one.recover(nowMs, members);
+      this.#recoversAtMs = undefined;
+    }
+  }
+}
