@@ -1,0 +1,209 @@
+// The wiring of the fence: the packed binary below a fake ctdbd. test/fence has the rule, and test/ctdb the real CTDB.
+import assert from 'node:assert/strict';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { after, before, describe, test } from 'node:test';
+import { FENCE_TITLE } from '../../src/fence/launcher.ts';
+import { formatHolder } from '../../src/lock/holder-record.ts';
+import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../fence/control-contract.ts';
+import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
+import { EtcdCluster } from '../support/etcd-cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { isRunning } from '../support/processes.ts';
+
+const [DISCONNECTED, STOPPED] = [0x1, 0x20];
+const NODE_2_IS_LOST = { flags: [0, 0, DISCONNECTED], leader: null };
+const SHORT_KEEPALIVE = { tunables: { KeepaliveInterval: 1, KeepaliveLimit: 6, EnableBans: 1 } };
+
+/** A node whose fence watches. Unless `settings` name one, it reaches no etcd. */
+async function startNode(settings = {}, args = []) {
+  const ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}`, ...settings });
+  ctdbd.run(args);
+  await ctdbd.fence();
+  return ctdbd;
+}
+
+const alive = (pids) =>
+  Object.keys(pids)
+    .filter((name) => isRunning(pids[name]))
+    .sort();
+const ALL_OF_SMBD = ['listener', 'notifyd', 'session'];
+
+async function appendSetting({ base }, line) {
+  await writeFile(
+    base.configFile,
+    `${(await readFile(base.configFile, 'utf8')).replace(/^fence .*\n/m, '')}${line}\n`,
+  );
+}
+
+void describe('the fence', { concurrency: 4 }, () => {
+  let etcd;
+  before(async () => (etcd = await EtcdCluster.start()));
+  after(() => etcd.stop());
+
+  test("is tested with a fake that keeps ctdbd's contract", async () => {
+    await using ctdbd = await FakeCtdbd.start({});
+    ctdbd.set({ flags: [0, 0, DISCONNECTED], vnnMap: [0, 1] });
+    await ctdbd.until('node 2 is down', () => ctdbd.state.vnnMap.length === 2);
+    await checkControlContract({
+      socket: ctdbd.socket,
+      addresses: ['10.98.0.1', '10.98.0.2', '10.98.0.3'],
+      hasBroadcasts: true,
+      setTunable: (name, value) => ctdbd.set({ tunables: { ...ctdbd.state.tunables, [name]: value } }),
+      turnLeaderRoleOff: () => ctdbd.set({ mayLead: 0 }),
+      isRecoveryDeferred: (seconds) => ctdbd.state.deferredS === seconds,
+      stop: () => ctdbd.set({ flags: [STOPPED, 0, DISCONNECTED] }),
+    });
+  });
+
+  test('runs once however many helpers start, has no answer pipe, and exits with ctdbd', async () => {
+    await using ctdbd = await FakeCtdbd.start({ lock_ttl: 'soon' });
+    const outputs = [ctdbd.run(), ctdbd.run([], { isElection: true }), ctdbd.run()];
+    const fence = await ctdbd.fence();
+    await ctdbd.until('CTDB has read end of file', () => outputs.every((output) => output() === '3EOF'));
+    await ctdbd.until('one fence and its shell are left', () => ctdbd.fenceProcesses().length === 2);
+    await ctdbd.exit();
+    assert.equal(isRunning(fence.pid), false);
+  });
+
+  test("kills the sessions of this ctdbd's smbd, renews its ban, and logs one line", async () => {
+    await using ctdbd = await startNode();
+    const [own, foreign] = [await ctdbd.startSmbd(), await ctdbd.startSmbd('other.tdb.0')];
+    await ctdbd.rounds(3);
+    assert.deepEqual([alive(own), ctdbd.state.bans], [ALL_OF_SMBD, 0]);
+    ctdbd.set(NODE_2_IS_LOST);
+    await ctdbd.until('the ban is renewed', () => ctdbd.state.bans >= 3);
+    assert.deepEqual([alive(own), alive(foreign)], [['listener', 'notifyd'], ALL_OF_SMBD]);
+    assert.deepEqual([ctdbd.state.banS, ctdbd.ipCommands], [6, '']);
+    assert.equal(ctdbd.lines('fence-no-etcd').length, 1);
+    assert.match(ctdbd.lines('fence-no-etcd')[0], /\bnode 2\b/);
+  });
+
+  test("leaves an administrator's ban as it is", async () => {
+    await using ctdbd = await startNode();
+    const smbd = await ctdbd.startSmbd();
+    ctdbd.set({ ...NODE_2_IS_LOST, banS: 600, generation: 1 });
+    await ctdbd.until('the session is killed', () => !isRunning(smbd.session));
+    await ctdbd.rounds(4);
+    assert.deepEqual([ctdbd.state.bans, ctdbd.state.banS], [0, 600]);
+  });
+
+  test('says so when EnableBans is 0', async () => {
+    await using ctdbd = await startNode();
+    ctdbd.set({ ...NODE_2_IS_LOST, tunables: { ...ctdbd.state.tunables, EnableBans: 0 } });
+    await ctdbd.until('it has failed', () => /EnableBans/.test(ctdbd.lines('fence-failed')));
+    const late = await ctdbd.startSmbd();
+    await ctdbd.until('a later session is killed too', () => !isRunning(late.session));
+  });
+
+  test('reads the key fence again before it acts', async () => {
+    await using ctdbd = await startNode({}, ['-vv']);
+    const smbd = await ctdbd.startSmbd();
+    await appendSetting(ctdbd, 'fence = no');
+    ctdbd.set(NODE_2_IS_LOST);
+    await ctdbd.until('the rule has a cause', () => /Fence: fence-no-etcd/.test(ctdbd.log));
+    await ctdbd.rounds(5);
+    assert.deepEqual([alive(smbd), ctdbd.state.bans], [ALL_OF_SMBD, 0]);
+    await appendSetting(ctdbd, 'fence = yes');
+    await ctdbd.until('the node is stopped', () => ctdbd.state.bans > 0 && !isRunning(smbd.session));
+  });
+
+  for (const [name, damage] of [
+    ['is gone', (file) => rm(file)],
+    ['has a mistake', (file) => writeFile(file, 'lock_ttl = soon\n')],
+  ])
+    test(`keeps its configuration when the file ${name}, and finds a holder on a lost node`, async () => {
+      const netbios_name = name.replaceAll(' ', '-').toUpperCase();
+      const [, lease] = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '300']));
+      const process = { pid: 1, startTicks: 1, bootId: 'boot', namespaces: '1/2' };
+      const record = formatHolder({ process, ttlMs: 300_000, refreshMs: 60_000, addresses: ['10.98.0.3'] });
+      await etcd.etcdctl(['put', '--lease', lease, `/_locks/_ctdb/${netbios_name}/${lease}`, record]);
+      await using ctdbd = await startNode({ hosts: etcd.hosts, netbios_name });
+      await ctdbd.rounds(2);
+      await damage(ctdbd.base.configFile);
+      ctdbd.set(NODE_2_IS_LOST);
+      await ctdbd.until('the node is stopped', async () => {
+        await etcd.etcdctl(['lease', 'keep-alive', '--once', lease]);
+        return ctdbd.state.bans > 0 && /Fencing/.test(ctdbd.log);
+      });
+      assert.deepEqual(
+        [ctdbd.lines('fence-other-side').length, ctdbd.lines('fence-failed').length],
+        [1, 1],
+        ctdbd.log,
+      );
+    });
+
+  for (const fence of ['yes', 'no'])
+    test(`ends the holder of a hung ctdbd with fence = ${fence}`, async () => {
+      const netbios_name = `HUNG-${fence}`;
+      await using ctdbd = await FakeCtdbd.start({ hosts: etcd.hosts, netbios_name, lock_ttl: 300, fence });
+      const output = await ctdbd.until('a helper holds the lock', async () => {
+        const one = ctdbd.run(['-vv'], { isElection: true });
+        return (await ctdbd.until('it answers', () => one() || undefined)) === '0' && one;
+      });
+      await ctdbd.fence();
+      const smbd = await ctdbd.startSmbd();
+      ctdbd.set(SHORT_KEEPALIVE);
+      await ctdbd.rounds(6);
+      ctdbd.process.kill('SIGSTOP');
+      await ctdbd.until('the rule has a cause', () => /Fence: fence-ctdbd/.test(ctdbd.log));
+      if (fence === 'yes') await ctdbd.until('the addresses are removed', () => ctdbd.ipCommands !== '');
+      ctdbd.process.kill('SIGCONT');
+      await ctdbd.until('the holder has exited', () => output() === '0EOF');
+      await ctdbd.rounds(2);
+      assert.equal(ctdbd.lines('lost-ctdbd').length, 1);
+      assert.deepEqual(
+        [isRunning(smbd.session), ctdbd.state.banS, ctdbd.ipCommands.match(/\S+$/gm)],
+        fence === 'yes' ? [false, 6, PUBLIC_ADDRESSES] : [true, 0, null],
+      );
+    });
+
+  test('is started again when it is killed, and so is its shell', async () => {
+    await using ctdbd = await startNode();
+    const first = await ctdbd.fence();
+    process.kill(first.pid, 'SIGKILL');
+    const second = await ctdbd.fence(first);
+    process.kill(second.parentPid, 'SIGKILL');
+    const third = await ctdbd.fence(second);
+    await ctdbd.until('the former fence has exited', () => !isRunning(second.pid));
+    process.kill(third.pid, 'SIGTERM');
+    await ctdbd.fence(third);
+    await ctdbd.until('each time is logged', () => ctdbd.lines('fence-failed').length === 3);
+  });
+
+  test('takes no packet of another protocol for an answer, and says so', async () => {
+    await using ctdbd = await startNode();
+    ctdbd.set({ ...NODE_2_IS_LOST, version: 2 });
+    await ctdbd.until('it has failed', () => /version 2/.test(ctdbd.lines('fence-failed')));
+    assert.deepEqual(
+      ctdbd.fenceProcesses().filter(({ name }) => name === FENCE_TITLE),
+      [],
+    );
+    ctdbd.set({ version: 1 });
+    await ctdbd.until('it stops the node', () => ctdbd.state.bans > 0);
+    assert.equal(ctdbd.lines('fence-failed').length, 1);
+  });
+
+  test('stays when a holder of 1.2.0 starts it', async () => {
+    await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
+    ctdbd.set(NODE_2_IS_LOST);
+    const output = ctdbd.run(['--fence', '-v'], { isElection: true, env: { FENCE_TIMEOUT_MS: '750' } });
+    await ctdbd.until('the node is stopped', () => ctdbd.state.bans > 0 && output() === 'EOF');
+  });
+
+  test('logs a handover, and turns the leader role on again unless the handover has ended', async () => {
+    await using ctdbd = await startNode();
+    using command = connectTo(ctdbd.socket);
+    const announce = (off, timeoutMs) =>
+      command.client.send('all', { kind: 'handover', from: 0, to: [1], off, timeoutMs });
+    ctdbd.set({ mayLead: 0 });
+    announce([0, 2], 1_000);
+    announce([], 1_000);
+    await ctdbd.rounds(6);
+    assert.deepEqual([ctdbd.state.mayLead, ctdbd.lines('info-handover').length], [0, 1]);
+    announce([0, 2], 1_000);
+    await ctdbd.until(
+      'the role is on',
+      () => ctdbd.state.mayLead === 1 && ctdbd.lines('handover-role').length === 1,
+    );
+  });
+});

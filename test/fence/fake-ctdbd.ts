@@ -1,0 +1,135 @@
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { FENCE_TITLE } from '../../src/fence/launcher.ts';
+import { listProcesses, unlessGone } from '../../src/process/process-table.ts';
+import { HelperBase } from '../support/helper-base.ts';
+import { helperProgram } from '../support/mutex-parent.ts';
+import { runChecked, spawnTied } from '../support/processes.ts';
+import { waitFor } from '../support/wait.ts';
+
+const PATIENCE = { withinMs: 30_000 };
+
+// The parent of a helper in an election. It exits with its child.
+const RECOVERD = 'printf ctdb_recoverd >/proc/self/comm; RECOVERD=$$ "$@"; exit';
+
+// A listener with a database open, a session and another child. Each prints its pid, and exits at end of file.
+const SMBD = `exec 5<>"$1" 6<&0
+be() { printf "$1" >/proc/self/comm; echo "$2 $BASHPID"; read -r _ <&6; }
+printf smbd >/proc/self/comm
+be 'smbd[10.98.0.9]' session &
+be smbd-notifyd notifyd &
+be smbd listener`;
+
+/** Node 0 of three, with a fake ctdbd and the packed binary. A script records what `ip` is told. */
+export class FakeCtdbd {
+  /** What fake-ctdbd-process.ts has. */
+  state;
+  /** CTDB's log. */
+  log = '';
+  #outputs = [];
+  #children = [];
+
+  static async start(settings) {
+    const ctdbd = new FakeCtdbd();
+    const base = (ctdbd.base = await HelperBase.make({ netbios_name: 'FENCE', ...settings }));
+    const bin = await base.script('ip', `cat >>${base.base}/ip.log`);
+    writeFileSync(join(base.base, 'ip.log'), '');
+    // The helper looks for programs in the bin beside its parent's sbin first, and must not find the real `ip`.
+    ctdbd.recoverd = join(base.base, 'sbin/ctdbd');
+    await runChecked('install', ['-D', '/bin/bash', ctdbd.recoverd]); // a file that is open here could not be executed
+    ctdbd.env = { ...base.environment, PATH: `${bin}:/usr/bin:/bin` };
+    ctdbd.socket = join(base.base, 'ctdbd.socket');
+    // Through `cat`, because ctdbd's log is a pipe, and because the log must not stop with the process.
+    const args = ['-c', 'exec "$@" 2> >(cat >&2)', 'bash', process.execPath];
+    const program = join(import.meta.dirname, 'fake-ctdbd-process.ts');
+    ctdbd.process = spawnTied('bash', [...args, program, base.base], {
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    });
+    ctdbd.process.stderr.on('data', (text) => (ctdbd.log += text));
+    ctdbd.process.on('message', ({ state, id, output }) => {
+      if (state === undefined) ctdbd.#outputs[id] += output;
+      else ctdbd.state = state;
+    });
+    await ctdbd.until('the fake ctdbd listens', () => ctdbd.state);
+    return ctdbd;
+  }
+
+  until(what, look) {
+    return waitFor(what, look, PATIENCE).catch((error) => {
+      throw new Error(`${error.message}\n${this.log}`);
+    });
+  }
+
+  set(changes) {
+    this.process.send({ changes });
+  }
+
+  /** Runs the binary as a child of ctdbd, or of its recovery daemon. The result gives its output, with `EOF` at the end. */
+  run(args = [], { isElection = false, env = {} } = {}) {
+    const id = this.#outputs.push('') - 1;
+    const [command, ...rest] = [
+      ...(isElection ? [this.recoverd, '-c', RECOVERD, 'bash'] : []),
+      helperProgram(),
+      ...args,
+    ];
+    this.process.send({ run: { id, command, args: rest, env: { ...this.env, ...env } } });
+    return () => this.#outputs[id];
+  }
+
+  /** The living processes that a helper has started for this ctdbd's fence. */
+  fenceProcesses() {
+    const environ = (pid) => unlessGone(() => readFileSync(`/proc/${pid}/environ`, 'latin1'));
+    return listProcesses().filter(({ pid }) =>
+      environ(pid)?.split('\0').includes(`CTDBD=${this.process.pid}`),
+    );
+  }
+
+  /** Resolves to a fence that watches, and is not `former`. */
+  fence(former) {
+    const isNew = ({ name, pid }) => name === FENCE_TITLE && pid !== former?.pid;
+    return this.until('a fence watches', () => this.fenceProcesses().find(isNew));
+  }
+
+  /** Resolves when the fence has read the state so many more times. */
+  async rounds(count) {
+    const end = this.state.rounds + count;
+    await this.until(`the fence has asked ${count} times`, () => this.state.rounds >= end);
+  }
+
+  lines(id) {
+    return this.log.split('\n').filter((line) => line.endsWith(`[${id}]`));
+  }
+
+  /** Resolves to the pids of `listener`, `session` and `notifyd`. By default it is a client of this ctdbd. */
+  async startSmbd(database = 'locking.tdb.0') {
+    const child = spawnTied('bash', ['-c', SMBD, 'bash', join(this.base.base, database)], { stdio: 'pipe' });
+    this.#children.push(child);
+    let output = '';
+    child.stdout.on('data', (text) => (output += text));
+    await this.until('smbd runs', () => output.split('\n').length > 3);
+    return Object.fromEntries(
+      [...output.matchAll(/(\w+) (\d+)/g)].map(([, name, pid]) => [name, Number(pid)]),
+    );
+  }
+
+  get ipCommands() {
+    return readFileSync(join(this.base.base, 'ip.log'), 'utf8');
+  }
+
+  /** Kills ctdbd, and resolves when the fence has gone with it. */
+  async exit() {
+    const isAlive = this.process.exitCode === null && this.process.signalCode === null;
+    const helpers = listProcesses().filter(({ parentPid }) => parentPid === this.process.pid);
+    for (const { pid, name } of helpers) if (name !== 'cat') unlessGone(() => process.kill(pid, 'SIGKILL'));
+    this.process.kill('SIGKILL');
+    if (isAlive) await once(this.process, 'exit');
+    await this.until('the fence has exited', () => this.fenceProcesses().length === 0);
+  }
+
+  async [Symbol.asyncDispose]() {
+    for (const child of this.#children) child.stdin.end();
+    await this.exit();
+    await this.base[Symbol.asyncDispose]();
+  }
+}
