@@ -64,6 +64,20 @@ take_and_release() {
   check 'the lock is the same after two recoveries' [ "$(lock_keys)" = "$keys" ]
 }
 
+# A shell stands in for smbd: in its domain and with its name, with a database of ctdbd open, and with a child of another user.
+start_smbd() {
+  ctdb attach story.tdb
+  cp /bin/bash /usr/sbin/smbd
+  restorecon /usr/sbin/smbd
+  semanage permissive -a smbd_t
+  systemd-run --unit story-smbd /usr/sbin/smbd -c "exec 5<'$(ctdb getdbstatus story.tdb | sed -n 's/^path: //p')'
+    setpriv --reuid 65534 /usr/sbin/smbd -c 'sleep 1000; exit' & sleep 1000; exit"
+}
+has_session() { ps -C smbd -o uid=,label= | grep -q '65534 .*:smbd_t:'; }
+has_no_session() { ! has_session && pgrep -x smbd; }
+has_no_address() { ! ip address show dev lo | grep -q 192.0.2.7; }
+has_not_failed() { ! says fence-failed; }
+
 let_go() {
   check 'CTDB stops' systemctl stop ctdb
   check 'nothing is left in etcd' within 60 is_free
@@ -78,13 +92,27 @@ check 'CTDB takes the lock anew' within 120 has_changed "$keys"
 let_go
 
 echo 127.0.0.2 >>/etc/ctdb/nodes
+echo '192.0.2.7/32 lo' >/etc/ctdb/public_addresses
 take_and_release 'a second node that is down'
+check 'the fence runs in ctdbd_t' is_confined "$(pgrep -x ctdb_etcd_fence)"
+start_smbd
+check 'a session runs in smbd_t' within 60 has_session
 systemctl stop etcd
-check 'the node fences itself without etcd' within 120 says 'Banning this node for 5 seconds'
+check 'the node fences itself without etcd' within 120 says 'Banning this node for 6 seconds'
+check 'the session is killed' within 60 has_no_session
 systemctl start etcd
 check 'and comes back with it' within 120 is_ok
+ip address add 192.0.2.7/32 dev lo
+ctdbd=$(ctdb getpid)
+kill -STOP "$ctdbd"
+check 'the address of a hung ctdbd is removed' within 120 has_no_address
+kill -CONT "$ctdbd"
+check 'and the node comes back' within 120 is_ok
+check 'the fence has not failed' has_not_failed
+systemctl stop story-smbd
 let_go
 echo 127.0.0.1 >/etc/ctdb/nodes
+rm /etc/ctdb/public_addresses
 
 # The name of the host would be another on each node, so the helper takes only one that smb.conf sets.
 printf '[global]\n  netbios name = STORY\n' >/etc/samba/smb.conf
