@@ -94,7 +94,7 @@ export class Fence implements DaemonListener {
 
   onLeader(pnn: number | undefined): void {
     this.#leaderCare.onBroadcast(pnn);
-    if (pnn !== undefined) this.#observer.onBroadcast(pnn);
+    this.#observer.onBroadcast(pnn);
   }
 
   onNote(note: Note): void {

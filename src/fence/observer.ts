@@ -33,6 +33,7 @@ export class Observer {
   #readingSinceMs = 0;
   #broadcast: { readonly pnn: number; readonly atMs: number } | undefined;
   #lastLeader: number | undefined;
+  #claimsLead = false;
 
   constructor(daemon: Daemon, now: () => number) {
     this.#daemon = daemon;
@@ -89,6 +90,7 @@ export class Observer {
           : { silentMs: 0, afterMs: nowMs + EXIT_MS };
       }
     }
+    if (!state.mayLead) this.#claimsLead = false;
     this.#links = links;
     this.#state = state;
   }
@@ -101,7 +103,10 @@ export class Observer {
     return quiet;
   }
 
-  onBroadcast(pnn: number): void {
+  /** @param pnn undefined in an election */
+  onBroadcast(pnn: number | undefined): void {
+    this.#claimsLead = pnn !== undefined && pnn === this.#state?.pnn;
+    if (pnn === undefined) return;
     this.#broadcast = { pnn, atMs: this.#now() };
     this.#lastLeader = pnn;
   }
@@ -144,6 +149,7 @@ export class Observer {
         silentMs: this.silentMs(nowMs),
         hasVote: state.vnnMap.includes(state.pnn),
         mayLead: state.mayLead,
+        claimsLead: this.#claimsLead,
         isServing: state.isRecovered && state.runState === 'running',
       },
       peers,

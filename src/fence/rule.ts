@@ -30,6 +30,8 @@ export interface Facts {
   readonly self: Pick<Peer, 'pnn' | 'silentMs' | 'hasVote'> & {
     readonly isServing: boolean;
     readonly mayLead: boolean;
+    /** Its recovery daemon has led, and has neither resigned nor heard of an election since. */
+    readonly claimsLead: boolean;
   };
   readonly peers: readonly Peer[];
   /** Undefined when the lock is free, or has not been read yet. */
@@ -104,7 +106,7 @@ function outranks({ pnn, standing }: Peer, self: Facts['self']): boolean {
 function winsVote({ self, peers, lastLeader }: Facts, away: readonly Peer[]): boolean {
   // CTDB bans a leader without the lock for 300 s when it gives a node up, unless it is banned at that moment (samba,
   // `do_recovery` in ctdb/server/ctdb_recoverd.c).
-  if (lastLeader === self.pnn) return false;
+  if (self.claimsLead) return false;
   const near = peers.filter((peer) => peer.hasVote && !away.includes(peer)).length + Number(self.hasVote);
   const silent = away.filter(({ hasVote, silentMs }) => hasVote && silentMs > 0);
   // Of two halves, the one wins that would be left if the last leader had died.

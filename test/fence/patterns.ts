@@ -24,7 +24,14 @@ function mayServe({ size, leader, lock, voters }, pnn, near, heard) {
     hasVote: has(voters, other),
     standing: has(heard, other) ? 'serving' : undefined,
   })).filter((peer) => peer.pnn !== pnn);
-  const self = { pnn, silentMs: 0, hasVote: has(voters, pnn), isServing: true, mayLead: true };
+  const self = {
+    pnn,
+    silentMs: 0,
+    hasVote: has(voters, pnn),
+    isServing: true,
+    mayLead: true,
+    claimsLead: false,
+  };
   const facts = {
     limits: LIMITS,
     self,

@@ -116,6 +116,16 @@ const SINGLE_FAULTS = {
     leader.recoverd.endHolder(true);
     return model.size > 4 ? [leader.pnn] : model.nodes.map(({ pnn }) => pnn);
   },
+  'the target of a handover loses power': (model) => {
+    const target = model.nodes.find(({ recoverd }) => recoverd.holder === undefined);
+    for (const node of model.nodes) node.recoverd.mayLead = node === target;
+    model.run(3_000);
+    model.kill(target, false);
+    model.run(model.profile.leaderTimeoutMs + 5_000);
+    for (const { recoverd } of model.nodes) recoverd.mayLead = true;
+    // Without a holder, one node of two cannot know that the other has stopped.
+    return model.size === 2 ? [0, 1] : [];
+  },
   'a half cut and an outage of etcd, and only the last node may lead': (model) => {
     cutBoth(model, model.nodes[0], model.nodes.at(-1));
     model.etcd.failUntil(model.nowMs + 2 * model.deadMs);
