@@ -34,7 +34,7 @@ for (const [settings, ...warnings] of [
   [{ ...FAST, leaderTimeoutS: 7 }, 'ctdb-early-election'],
   [{ leaderTimeoutS: 8 }, 'ctdb-early-election'],
   [{ ...FAST, lock_ttl: 9 }, 'ctdb-late-lease'],
-  [{ ...FAST, KeepaliveLimit: 5 }],
+  [{ ...FAST, KeepaliveLimit: 5 }, 'fence-slow-refresh'],
   [{ ...FAST, KeepaliveLimit: 4 }, 'ctdb-keepalive', 'fence-slow-refresh'],
   [{ fence: false, lock_ttl: 30, EnableBans: 0 }],
   [{ fence: false, lock_ttl: 31 }, 'ctdb-unfenced'],
