@@ -59,9 +59,9 @@ stage('with five nodes', { nodes: 5 }, (scene) => {
 });
 
 // Node 0 starts first, and so leads.
-const withPrevious = (isPrevious) => async () => {
+const withPrevious = (isPrevious, options) => async () => {
   const previous = await PREVIOUS.build();
-  return { binaryOf: (pnn) => (isPrevious(pnn) ? previous : OUR_BINARY) };
+  return { binaryOf: (pnn) => (isPrevious(pnn) ? previous : OUR_BINARY), ...options };
 };
 
 stage(
@@ -90,9 +90,10 @@ stage(
     }),
 );
 
+// Until the next recovery, the old holder starts the fence only when it has lost the lock. For the fast profile that is too late.
 stage(
   'after an upgrade without a restart',
-  withPrevious(() => true),
+  withPrevious(() => true, { profile: process.env['CTDB_PROFILE'] ?? 'default' }),
   (scene) =>
     scene.long(
       'the leader, whose holder is of the previous release, loses the nodes and etcd',

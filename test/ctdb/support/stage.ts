@@ -25,7 +25,9 @@ export function stage(title, options, declare) {
     const { profile = process.env['CTDB_PROFILE'] ?? 'fast', ...rest } =
       typeof options === 'function' ? await options() : options;
     const lock = process.env['CTDB_LOCK'] ?? 'ours';
-    return Bed.make({ ...optionsOf(profile), lock, files: true, clients: false, ...rest });
+    // As the quick start has it: the helper need not ask testparm.
+    const lockArguments = '--name FSCLUSTER';
+    return Bed.make({ ...optionsOf(profile), lock, lockArguments, files: true, clients: false, ...rest });
   };
 
   const scene = (name, body) =>
