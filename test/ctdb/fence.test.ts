@@ -106,7 +106,8 @@ stage('no acknowledged write is lost', {}, (scene) => {
     const { leader, other } = trial;
     const lasts = async () => {
       await trial.untilTakenOver([leader]);
-      assert.deepEqual([await fenceStateOf(leader), await fenceStateOf(other)], ['fenced', 'serving']);
+      // The fence renews its ban while the cause lasts.
+      assert.deepEqual([await fenceStateOf(leader), await fenceStateOf(other)], ['banned', 'serving']);
     };
     await play({ ...leaderIsCutOff(trial), lasts });
     assert.deepEqual(stopsOf(trial), [[leader.pnn, 'fence-no-etcd']]);
