@@ -46,7 +46,8 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
   // Bad arguments create no directory.
   clusterOf(args, (await readEarlierRun(directory, nowMs)).cluster);
   await makeDirectory(directory, 0o700);
-  using _lock = await lockDirectory(directory);
+  using untilEnd = new DisposableStack();
+  untilEnd.use(await lockDirectory(directory));
 
   const earlier = await readEarlierRun(directory, nowMs);
   const cluster = clusterOf(args, earlier.cluster);

@@ -69,9 +69,9 @@ export async function planMembership(plan: Plan, bundle: Bundle, history: Histor
   refuseOtherCluster({ ...others, failures: [...others.failures, ...unreachable] });
   const [view] = others.views;
   const old = view && memberOf(node, view);
-  const isUnstarted = old?.clientURLs === undefined && old?.peerURLs?.includes(peerUrl(node)) === true;
+  const hasNeverRun = old?.clientURLs === undefined && old?.peerURLs?.includes(peerUrl(node)) === true;
   // One of the first members can have voted before the others learn that it has started.
-  const isAwaited = isUnstarted && (old.name === undefined || !history.hasBeenMember);
+  const isAwaited = hasNeverRun && (old.name === undefined || !history.hasBeenMember);
 
   const isFirstStart =
     view === undefined ? !history.replace && !history.hasBeenMember : isAwaited && old.name !== undefined;
