@@ -78,6 +78,25 @@ if [ "$1" -eq 1 ] && grep -qs '^[^#]*ctdb_etcd_lock' /etc/ctdb/ctdb.conf; then
 fi
 
 %postun
+# Only the program can undo "join". Until then the member keeps its vote, and no unit may start what is at the helper's path.
+after_join() {
+  [ -e /etc/ctdb-etcd/ca.pem ] || return 0
+  echo 'This node has joined a cluster: its keys and settings stay, and its etcd member keeps running. To undo that,'
+  echo 'install ctdb-etcd-lock again, and run "ctdb_etcd_lock leave" before you remove it.'
+  units=/etc/systemd/system
+  [ -e $units/ctdb.service.d/wait-for-address.conf ] || return 0
+  rm -f $units/ctdb-etcd-handover.service
+  cat >$units/ctdb.service.d/handover.conf <<'END'
+# ctdb-etcd-lock was removed, so CTDB cannot use its lock. "ctdb_etcd_lock join" replaces this file, and "leave" removes it.
+[Service]
+ExecCondition=/bin/sh -c '[ -e /usr/bin/ctdb_etcd_lock ] || ! grep "^[^#]*ctdb_etcd_lock.*--cluster-id" /etc/ctdb/ctdb.conf'
+END
+  if [ -d /run/systemd/system ]; then
+    systemctl daemon-reload || true
+    systemctl stop ctdb-etcd-handover.service 2>/dev/null || true
+  fi
+}
+if [ "$1" -eq 0 ]; then after_join; fi
 # "ctdb event script enable" leaves a link; CTDB must not find it to lead nowhere.
 if [ "$1" -eq 0 ] && [ -L /etc/ctdb/events/legacy/46.etcdlock.script ]; then
   rm -f /etc/ctdb/events/legacy/46.etcdlock.script

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { temporaryDirectory } from '../support/processes.ts';
 import { built, DEB, variant, VERSION } from './built.ts';
+import { assertRemovalAfterJoin } from './joined.ts';
 import { CHECKOUT, CONFIG, HELPER, MAN_PAGE, RELEASES, Root } from './root.ts';
 
 const ASIDE = `${HELPER}.distrib`;
@@ -161,6 +162,12 @@ for (const release of RELEASES) {
       assert.equal((await root.run('test', '-x', link)).status, 0);
       await root.dpkg('--remove', 'ctdb-etcd-lock');
       assert.equal((await root.run('test', '-L', link)).status, 1);
+    });
+
+    test('removed from a node that has joined, it names leave, and no unit keeps calling its path', async () => {
+      await using root = Root.make(release, 'ctdb');
+      await root.dpkg('--install', built(DEB));
+      await assertRemovalAfterJoin(root, () => root.run('dpkg', '--remove', 'ctdb-etcd-lock'));
     });
 
     test('the configuration of the helper in Python stays as it is, and nobody is asked', async () => {

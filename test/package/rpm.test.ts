@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 import { built, RPM, SELINUX_RPM } from './built.ts';
+import { assertRemovalAfterJoin } from './joined.ts';
 import { CHECKOUT, CONFIG, HELPER, Root } from './root.ts';
 
 const SPEC = join(CHECKOUT, 'packaging/rpm/ctdb-etcd-lock.spec');
@@ -84,6 +85,11 @@ describe('the RPM', () => {
     await succeeds('--erase', 'ctdb-etcd-lock');
     for (const path of [HELPER, CONFIG, '/etc/ctdb', '/usr/share/doc/ctdb-etcd-lock'])
       assert.ok(!existsSync(join(root, path)), path);
+  });
+
+  test('erased from a node that has joined, it names leave, and no unit keeps calling its path', async () => {
+    await succeeds('--install', built(RPM));
+    await assertRemovalAfterJoin(system, () => rpm('--erase', 'ctdb-etcd-lock'));
   });
 
   test('notices a binary that was stripped or changed', async () => {
