@@ -22,11 +22,14 @@ export const insisting =
     throw new SetupError('setup-program', `${command} ${why}`, 'fix that and repeat the command');
   };
 
-/** `lock` is empty for a ctdbd without a lock, and undefined for one that does not tell. */
-export type RunningLock = 'down' | { readonly lock: string | undefined };
+/** `lock` is empty for a ctdbd without a lock. If CTDB does not tell, it is undefined, and `doubt` is a message. */
+export type RunningLock =
+  'down' | { readonly lock: string } | { readonly lock: undefined; readonly doubt: string };
 
 export async function readRunningLock(run: RunCommand): Promise<RunningLock> {
   const outcome = await runCtdb(run, ['getreclock']);
   const lock = outputOf(outcome);
-  return lock === undefined && isDown(noAnswerOf(outcome)) ? 'down' : { lock };
+  if (lock !== undefined) return { lock };
+  const noAnswer = noAnswerOf(outcome);
+  return isDown(noAnswer) ? 'down' : { lock, doubt: `CTDB may be running with any lock: ${noAnswer.reason}` };
 }

@@ -80,7 +80,7 @@ export async function planCtdbNode(
   const isPacemaker = /^# CTDB-RA:/m.test(old.text);
   if (old.lock !== lock && (isPacemaker || (old.lock !== '' && !options.prepare))) {
     const [message, remedy] = isPacemaker
-      ? ['Pacemaker writes ctdb.conf', `set ctdb_recovery_lock of its CTDB resource to ${quote(lock)}`]
+      ? ['Pacemaker writes ctdb.conf', `set ctdb_recovery_lock of its CTDB resource to ${lock}`]
       : [`the lock was ${quote(old.lock)}`, 'stop CTDB and run join on all nodes before you start it on any'];
     plan.warnings.push({ id: 'join-migration', message, remedy });
   }
@@ -142,13 +142,13 @@ async function isRunningWith(
 ): Promise<boolean> {
   const running = await readRunningLock(run);
   if (running === 'down' || running.lock === lock) return running !== 'down';
-  const how =
+  const message =
     running.lock === undefined
-      ? 'does not say which lock it uses'
-      : `is running with ${running.lock === '' ? 'no lock' : quote(running.lock)}`;
+      ? running.doubt
+      : `CTDB is running with ${running.lock === '' ? 'no lock' : quote(running.lock)}`;
   const refusal = new SetupError(
     'join-running',
-    `CTDB ${how}`,
+    message,
     'stop CTDB on all nodes first, because two locks allow a split brain; join --prepare works while it runs',
   );
   if (!options['dry-run'] && !options.prepare) throw refusal;

@@ -32,7 +32,7 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   const journal =
     (await readJournal()) ??
     (installed && (await inferJournal(await readCluster(FILES.installed), context.env))) ??
-    // A first `join` of release 1.2 that did not finish.
+    // A first `join` of release 1.2 that did not finish, and so left no cluster ID.
     (existsSync(FILES.ca) ? emptyJournal('') : undefined);
   if (journal === undefined) {
     out.write('This node has not joined, nothing to change\n');
@@ -61,16 +61,14 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
 async function refuseRunningCtdb({ clusterId, files }: Journal, run: RunCommand): Promise<void> {
   const running = await readRunningLock(run);
   if (running === 'down') return;
-  const parsed = parseLockString(running.lock ?? '');
+  const remedy = 'stop it on this node; to go back to another lock, stop it on all nodes';
+  if (running.lock === undefined) throw new SetupError('leave-running', running.doubt, remedy);
+  const parsed = parseLockString(running.lock);
+  if (parsed.kind !== 'helper') return;
   // A lock string without an ID leads to this etcd once `join` has written the helper's file.
-  const id = parsed.kind === 'helper' && (parsed.choice.given.clusterId ?? (files.etcd && clusterId));
-  if (running.lock !== undefined && id !== clusterId && !(clusterId === '' && parsed.kind === 'helper'))
-    return;
-  throw new SetupError(
-    'leave-running',
-    running.lock === undefined ? 'CTDB does not say which lock it uses' : 'CTDB is running with this lock',
-    'stop it on this node; to go back to another lock, stop it on all nodes',
-  );
+  const id = parsed.choice.given.clusterId;
+  if (clusterId === '' || (id === undefined ? files.etcd !== undefined : id === clusterId))
+    throw new SetupError('leave-running', 'CTDB is running with this lock', remedy);
 }
 
 async function makePlan(journal: Journal, context: CommandContext): Promise<Plan> {
