@@ -5,7 +5,7 @@ import type { RunCommand } from '../base/command.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
-import { FileError, readFileInTime } from '../base/read-file.ts';
+import { type FileContent, FileError, readFileInTime } from '../base/read-file.ts';
 import { makeDirectory, mustRun, onPath, removeFile, writeAtomically } from '../bundle/system.ts';
 import { type Output, printable } from '../cli/output.ts';
 import { utf8Of } from '../config/text-file.ts';
@@ -26,6 +26,7 @@ interface FileOptions {
 }
 
 const LARGEST_FILE_BYTES = 1_048_576;
+const READ_ATTEMPTS = 5;
 
 function changedLines(
   before: string | Buffer,
@@ -40,6 +41,14 @@ function changedLines(
   return [...only('-', old, wanted), ...only('+', wanted, old)];
 }
 
+/** Repeats a read that was too slow. Its time limit is made for the helper, and is too short a reason to refuse a busy node. */
+export async function patiently<T>(read: () => Promise<T>, isSlow: (result: T) => boolean): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    const result = await read();
+    if (attempt === READ_ATTEMPTS || !isSlow(result)) return result;
+  }
+}
+
 /**
  * The content of a file; undefined only when there certainly is none. A link that leads nowhere, to the file or to one of its
  * directories, stands for a file on a file system that is not mounted.
@@ -52,12 +61,14 @@ export async function readIfPresent(path: string): Promise<Buffer | undefined> {
       `cannot read ${quote(path)}: ${why}`,
       'mount its file system or correct the path, and repeat the command',
     );
-  try {
-    return (await readFileInTime(path, LARGEST_FILE_BYTES)).bytes;
-  } catch (error) {
-    if (!(error instanceof FileError)) throw error;
-    if (error.why !== 'absent') throw unreadable(error.message);
-  }
+  const read = (): Promise<FileContent | FileError> =>
+    readFileInTime(path, LARGEST_FILE_BYTES).catch((error: unknown) => {
+      if (error instanceof FileError) return error;
+      throw error;
+    });
+  const result = await patiently(read, (one) => one instanceof FileError && one.why === 'hung');
+  if (!(result instanceof FileError)) return result.bytes;
+  if (result.why !== 'absent') throw unreadable(result.message);
   for (let parent = dirname(path); !existsSync(parent); parent = dirname(parent))
     if (lstatSync(parent, { throwIfNoEntry: false }) !== undefined)
       throw unreadable(`${quote(parent)} is a symbolic link to nothing`);

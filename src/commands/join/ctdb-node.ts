@@ -10,7 +10,7 @@ import type { Bundle } from '../../bundle/format.ts';
 import { onPath } from '../../bundle/system.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
 import { ConfigFile } from '../../config/file.ts';
-import { askCtdbConfig, type CtdbConf, readCtdbConf } from '../../ctdb/conf.ts';
+import { askCtdbConfig, type CtdbConf } from '../../ctdb/conf.ts';
 import { DROP_IN_FILES } from '../../ctdb/drop-in.ts';
 import { helperConfigPath, lockStringOf, parseLockString } from '../../ctdb/lock-string.ts';
 import { ctdbFile, type Environment } from '../../ctdb/paths.ts';
@@ -18,7 +18,7 @@ import { type Profile, PROFILES } from '../../ctdb/profiles.ts';
 import { outputOf } from '../../ctdb/tool.ts';
 import { readTunables } from '../../ctdb/tunables.ts';
 import { readTunablesFiles } from '../../ctdb/tunables-files.ts';
-import { insisting, readRunningLock } from '../../setup/ask-ctdb.ts';
+import { insisting, mustReadCtdbConf, readRunningLock } from '../../setup/ask-ctdb.ts';
 import {
   ACCEPTED_WARNINGS,
   connectionOf,
@@ -31,7 +31,7 @@ import {
 } from '../../setup/ctdb-files.ts';
 import { edit, type Journal, undo } from '../../setup/journal.ts';
 import { ADDRESS_DROP_IN, HEADER, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
-import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import { patiently, type Plan, readIfPresent } from '../../setup/plan.ts';
 import { linesSetting } from '../../setup/settings.ts';
 import type { CommandContext } from '../context.ts';
 import { planNodesFile } from './nodes-file.ts';
@@ -73,7 +73,7 @@ export async function planCtdbNode(
   const [run, env] = [insisting(context.run), context.env];
   await requirePrograms(run);
   const oldConf = await readIfPresent(ctdbFile(env, 'ctdb.conf'));
-  const old = await readCtdbConf(run, env);
+  const old = await mustReadCtdbConf(run, env);
   // A string for this etcd stays as the administrator has it: CTDB compares it between the nodes.
   const lock = namesCluster(old.lock, cluster.id) ? old.lock : lockStringOf(cluster);
   const isRunning = await isRunningWith(lock, plan, options, context.run);
@@ -177,7 +177,11 @@ async function canFence(config: Buffer, isRunning: boolean, { run, env, lock }: 
   const content = path === ownPath ? config : await readIfPresent(path);
   if (content === undefined || !new ConfigFile(path, content).get('fence')) return false;
   // The fence is a ban.
-  const readings = [await readTunablesFiles(run, env), ...(isRunning ? [await readTunables(run)] : [])];
+  const inFiles = await patiently(
+    () => readTunablesFiles(run, env),
+    (tunables) => tunables === undefined,
+  );
+  const readings = [inFiles, ...(isRunning ? [await readTunables(run)] : [])];
   if (!readings.includes(undefined)) return readings.every((tunables) => tunables?.EnableBans !== 0);
   await readIfPresent(ctdbFile(env, 'ctdb.tunables')); // names the cause, if it is this file
   const remedy = `see ctdb listvars and the files in ${ctdbFile(env, 'tunables.d')}, and repeat the command`;
@@ -228,7 +232,7 @@ function readAsCtdbConf(content: Buffer, run: RunCommand, env: Environment): Pro
         if (name !== 'ctdb.conf') await symlink(`${real}/${name}`, `${base}/${name}`);
       const runThere: RunCommand = (program, args, timeoutMs) =>
         run('env', ['CTDB_ETCDIR=', `CTDB_BASE=${base}`, program, ...args], timeoutMs);
-      return await readCtdbConf(runThere, { CTDB_BASE: base });
+      return await mustReadCtdbConf(runThere, { CTDB_BASE: base });
     } finally {
       await rm(base, { recursive: true });
     }
