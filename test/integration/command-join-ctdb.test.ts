@@ -119,7 +119,7 @@ describe("join and CTDB's files", { skip: process.getuid() !== 0 && 'needs root'
 
     await node.run(`sed -i 1d /etc/ctdb/nodes`);
     const later = await node.try(join('later'));
-    assert.deepEqual(idsIn(later.stderr), []);
+    assert.deepEqual([later.status, idsIn(later.stderr)], [0, ['join-quorum']]); // no etcd runs
     assert.match(later.stdout, /ctdb reloadnodes/);
     assert.equal(await nodes(), wanted);
 
