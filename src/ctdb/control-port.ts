@@ -68,7 +68,7 @@ export interface Daemon {
   /** Calls back only if the other node's ctdbd has answered. */
   ping(pnn: number, onAnswer: () => void): void;
   send(to: number | 'all', note: Note): void;
-  /** Replaces a running ban, also a longer one. */
+  /** Replaces a running ban, also a longer one. 0 lifts it. */
   ban(pnn: number, seconds: number): void;
   /** Keeps this node from running a recovery, as `ctdb reloadnodes` does. It can still take the lock. */
   deferRecovery(seconds: number): void;

@@ -32,9 +32,9 @@ const BECAUSE: Record<Cause, string> = {
 // The tunables of a ctdbd that has never answered are unknown. This is the keepalive of the fast profile.
 const ASSUMED_LIMITS = limitsOf(6_000);
 
-/** Before its first recovery a node has served nothing, and in a shutdown CTDB stops smbd itself. */
+/** Before its first recovery a node has served nothing. */
 const isIdle = ({ runState, isRecovered, banS }: DaemonState): boolean =>
-  runState === 'shutdown' || (runState === 'starting' && !isRecovered && banS === 0);
+  runState === 'starting' && !isRecovered && banS === 0;
 
 export class Fence implements DaemonListener {
   readonly #tools: FenceTools;
@@ -79,7 +79,10 @@ export class Fence implements DaemonListener {
       if (this.#stopWatching === undefined) observer.resetLock();
       this.#stopWatching ??= this.#tools.watchLock(observer.onLock.bind(observer));
       const facts = observer.facts(state, nowMs);
-      this.#follow(decide(facts), facts);
+      // When all nodes shut down, they and etcd go one by one, which is no reason to stop early. A cut is: smbd stops last.
+      const isExcused =
+        state.runState === 'shutdown' && facts.peers.every((peer) => peer.silentMs < limits.patienceMs);
+      this.#follow(isExcused ? 'serve' : decide(facts), facts);
       if (this.#hasCause && silentMs >= limits.marginMs / 2) this.#stop.withoutCtdbd(state);
       // CTDB before 4.16 takes the lock only inside a recovery, so none can be deferred there.
       if (this.#verdict === 'no-holder' && this.#leaderCare.hasBroadcasts) this.#stop.deferRecovery();

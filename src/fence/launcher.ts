@@ -19,6 +19,7 @@ export const FENCE_TITLE = 'ctdb_etcd_fence';
  *
  * - flock(1) keeps it to one shell for each ctdbd, on a directory that only CTDB's user can open.
  * - Status 2 is an older program that does not know the option, and 126 and 127 are none at all. They will not get better.
+ * - A fence that keeps crashing is started only every 30 s, or it would flood the log. `sleep` adds its arguments.
  * - CTDB's log comes as descriptor 3, because the runtime would change the flags of descriptor 2 for all who share it.
  */
 const SUPERVISOR_SCRIPT = `
@@ -30,14 +31,16 @@ case $? in
   75) exit ;;
   *) say "Cannot start the fence: flock failed on /proc/$CTDBD/fd; install util-linux, and look for SELinux denials"; exit ;;
 esac
-until "$@" 2>&3 3>&- 4<&-; do
+quick=0
+until began=$(date +%s); "$@" 2>&3 3>&- 4<&-; do
   status=$?
   [ -d "/proc/$CTDBD" ] || exit
   case $status in
     2 | 126 | 127) say "Cannot start the fence: its program exits with $status; restart CTDB on this node"; exit ;;
   esac
   say "The fence has ended with status $status, and is started again"
-  sleep 0.5 3>&- 4<&- || exit
+  quick=$(($(date +%s) - began < 10 ? quick + 1 : 0))
+  sleep 0.5 "$((quick > 5 ? 30 : 0))" 3>&- 4<&- || exit
 done
 `;
 

@@ -18,6 +18,8 @@ export interface Machine {
 // A session is `smbd`, or `smbd[CLIENT]` from Samba 4.18 on. The other children of the listener have names of their own.
 const SMBD = /^smbd(\[|$)/;
 
+const FIND = "find smbd's sessions";
+
 // One process for all addresses, of which there can be hundreds.
 const REMOVE_SCRIPT = `printf 'address flush to %s\\n' "$@" | ip -force -batch -`;
 const REMOVE_TIMEOUT_MS = 10_000;
@@ -28,19 +30,6 @@ function databasesOf(pid: number): string[] {
     const file = /\.tdb\.\d+$/.test(target) ? unlessGone(() => statSync(path, { bigint: true })) : undefined;
     return file === undefined ? [] : `${file.dev}:${file.ino}`;
   });
-}
-
-/** The children of each listening smbd that shares a database with this ctdbd, which makes it a client of it. */
-function sessionsOf(ctdbdPid: number): number[] {
-  const all = new Map(
-    listProcesses().flatMap((one) => (SMBD.test(one.name) ? [[one.pid, one] as const] : [])),
-  );
-  const own = new Set(databasesOf(ctdbdPid));
-  const parents = new Set([...all.values()].map(({ parentPid }) => parentPid));
-  const clients = [...parents].filter(
-    (pid) => all.has(pid) && databasesOf(pid).some((file) => own.has(file)),
-  );
-  return [...all.values()].filter(({ parentPid }) => clients.includes(parentPid)).map(({ pid }) => pid);
 }
 
 /** @param onFailure gets what could not be done, with the reason and a remedy */
@@ -54,11 +43,23 @@ export function makeMachine(ctdbdPid: number, run: RunCommand, onFailure: (what:
     }
   };
   const signal = (what: string, pid: number, name: NodeJS.Signals): void =>
-    void attempt(what, () => unlessGone(() => process.kill(pid, name), ['ESRCH']));
+    void attempt(what, () => unlessGone(() => process.kill(pid, name)));
+  /** The children of each listening smbd that shares a database with this ctdbd, which makes it a client of it. */
+  const sessions = (): number[] => {
+    const hidden: number[] = [];
+    const smbd = listProcesses((pid) => hidden.push(pid)).filter(({ name }) => SMBD.test(name));
+    if (smbd.length === 0 && hidden.length > 0) throw new Error('/proc shows no smbd, but hides processes');
+    const own = new Set(databasesOf(ctdbdPid));
+    const parents = new Set(smbd.map(({ parentPid }) => parentPid));
+    const isClient = (pid: number): boolean => databasesOf(pid).some((file) => own.has(file));
+    const clients = smbd.flatMap(({ pid }) =>
+      parents.has(pid) && attempt(FIND, () => isClient(pid)) === true ? pid : [],
+    );
+    return smbd.filter(({ parentPid }) => clients.includes(parentPid)).map(({ pid }) => pid);
+  };
   return {
     endSessions() {
-      for (const pid of attempt("find smbd's sessions", () => sessionsOf(ctdbdPid)) ?? [])
-        signal("kill smbd's sessions", pid, 'SIGKILL');
+      for (const pid of attempt(FIND, sessions) ?? []) signal("kill smbd's sessions", pid, 'SIGKILL');
     },
     removeAddresses(addresses) {
       if (addresses.length === 0) return;
@@ -69,7 +70,7 @@ export function makeMachine(ctdbdPid: number, run: RunCommand, onFailure: (what:
       });
     },
     helpers() {
-      const all = attempt('find the holder', listProcesses) ?? [];
+      const all = attempt('find the holder', () => listProcesses()) ?? [];
       const recoverd = all.find(({ name, parentPid }) => name === RECOVERD && parentPid === ctdbdPid);
       return all
         .filter(

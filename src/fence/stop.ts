@@ -45,7 +45,8 @@ export class Stop {
   onState(state: DaemonState, hasCause: boolean): void {
     const isBeforeBan = this.#hasActedAlone; // it was asked for before ctdbd hung
     this.#hasActedAlone = false;
-    if (state.isRecovered && !hasCause && !isBeforeBan) this.#isStopped = this.#mayHaveSessions = false;
+    if (state.isRecovered && state.banS === 0 && !hasCause && !isBeforeBan)
+      this.#isStopped = this.#mayHaveSessions = false;
     const isBanned = this.#ban(state, hasCause);
     // Until a ban has frozen the databases, a new session can open a file.
     if (this.#mayHaveSessions || (hasCause && !state.isFrozen)) this.#endSessions();
@@ -78,13 +79,18 @@ export class Stop {
     this.#tools.machine.endSessions();
   }
 
-  #ban({ pnn, banS, mayBan, isFrozen, isStopped }: DaemonState, hasCause: boolean): boolean {
+  #ban(state: DaemonState, hasCause: boolean): boolean {
     const { daemon, now } = this.#tools;
+    const { pnn, banS, isFrozen } = state;
+    const isInactive = state.isStopped || state.runState === 'shutdown';
     // If a ban expires before the databases are frozen, CTDB bans the node for 300 s (samba, ctdb/server/ctdb_banning.c).
-    const isWanted = (hasCause && !isStopped) || (banS === BAN_S && !isFrozen);
+    const isWanted = (hasCause && !isInactive) || (banS === BAN_S && !isFrozen);
     const isForeign = banS > BAN_S;
-    const isDue = banS === 0 || now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2;
-    if (!isWanted || !mayBan || isForeign || !isDue) return false;
+    // A recovery that began before the ban still thaws the node, and only a new ban freezes it again.
+    const isThawed = banS === BAN_S && state.isRecovered;
+    const isDue = banS === 0 || isThawed || now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2;
+    if (!isWanted || !state.mayBan || isForeign || !isDue) return false;
+    if (isThawed) daemon.ban(pnn, 0);
     this.#bannedAtMs = now();
     daemon.ban(pnn, BAN_S);
     return true;

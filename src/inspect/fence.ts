@@ -21,7 +21,7 @@ export async function findFence(run: RunCommand): Promise<FenceProcess | undefin
   const [outcome, runState] = await Promise.all([runCtdb(run, ['getpid']), readRunState(run)]);
   const ctdbdPid = outputOf(outcome);
   if (ctdbdPid === undefined && isDown(noAnswerOf(outcome))) return undefined;
-  const processes = unlessGone(listProcesses) ?? [];
+  const processes = unlessGone(listProcesses, 'EACCES', 'EPERM') ?? [];
   const fences = processes.filter((one) => isFence(one, ctdbdPid));
   const running = fences.find(({ state }) => !/t/i.test(state));
   if (running !== undefined) return { state: 'running', pid: running.pid };
@@ -38,7 +38,7 @@ export async function findFence(run: RunCommand): Promise<FenceProcess | undefin
 function isFence({ pid, name, state }: ProcessEntry, ctdbdPid: string | undefined): boolean {
   if (name !== FENCE_TITLE || state === 'Z') return false;
   const read = (file: string): string | undefined =>
-    unlessGone(() => readFileSync(`/proc/${pid}/${file}`, 'latin1'));
+    unlessGone(() => readFileSync(`/proc/${pid}/${file}`, 'latin1'), 'EACCES', 'EPERM');
   const status = read('status') ?? '';
   if (!/^Uid:\s*0\s/m.test(status) || /^NSpid:\s*\d+\t\d/m.test(status)) return false;
   return ctdbdPid === undefined || (read('environ')?.split('\0').includes(`CTDBD=${ctdbdPid}`) ?? true);

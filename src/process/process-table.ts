@@ -1,5 +1,6 @@
 /** Other processes, from the files of /proc that the kernel serves also while a process hangs. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { systemReason } from '../base/errors.ts';
 
 export interface ProcessEntry {
   readonly pid: number;
@@ -10,9 +11,17 @@ export interface ProcessEntry {
   readonly state: string;
 }
 
-/** Undefined when there is no such process. */
-export function readProcess(pid: number | 'self'): ProcessEntry | undefined {
-  const stat = unlessGone(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? '';
+/**
+ * Undefined when there is no such process. Never throws.
+ * @param onHidden called when the look fails for another reason, such as SELinux or `hidepid`
+ */
+export function readProcess(pid: number | 'self', onHidden?: () => unknown): ProcessEntry | undefined {
+  let stat = '';
+  try {
+    stat = unlessGone(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? '';
+  } catch {
+    onHidden?.();
+  }
   // The name may contain any character, up to the last parenthesis.
   const [, number, name, state, parent] = /^(\d+) \((.*)\) (\S) (\d+) /s.exec(stat) ?? [];
   if (name === undefined || state === undefined) return undefined;
@@ -20,8 +29,16 @@ export function readProcess(pid: number | 'self'): ProcessEntry | undefined {
 }
 
 /** @throws when /proc cannot be listed */
-export function listProcesses(): ProcessEntry[] {
-  return readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) && readProcess(Number(name))) || []);
+export function listProcesses(onHidden?: (pid: number) => unknown): ProcessEntry[] {
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .flatMap((name) => readProcess(Number(name), () => onHidden?.(Number(name))) ?? []);
+}
+
+/** True only when it is certain. */
+export function hasExited(pid: number): boolean {
+  const hidden: number[] = [];
+  return (readProcess(pid, () => hidden.push(pid))?.state ?? 'Z') === 'Z' && hidden.length === 0;
 }
 
 /**
@@ -29,23 +46,19 @@ export function listProcesses(): ProcessEntry[] {
  * @throws when this process may not look
  */
 export function openFilesOf(pid: number): { readonly path: string; readonly target: string }[] {
-  const read = <T>(call: () => T): T | undefined => unlessGone(call, ['ENOENT', 'ESRCH']);
-  return (read(() => readdirSync(`/proc/${pid}/fd`)) ?? []).flatMap((fd) => {
+  return (unlessGone(() => readdirSync(`/proc/${pid}/fd`)) ?? []).flatMap((fd) => {
     const path = `/proc/${pid}/fd/${fd}`;
-    const target = read(() => readlinkSync(path));
+    const target = unlessGone(() => readlinkSync(path));
     return target === undefined ? [] : { path, target };
   });
 }
 
-/**
- * Undefined when the process or its descriptor is gone, which can happen at any time. By default also when it is hidden:
- * SELinux and `hidepid` hide the processes of others.
- */
-export function unlessGone<T>(call: () => T, codes = ['ENOENT', 'ESRCH', 'EACCES', 'EPERM']): T | undefined {
+/** Undefined when the process or its descriptor is gone, which can happen at any time, or the error is one of `also`. */
+export function unlessGone<T>(call: () => T, ...also: readonly string[]): T | undefined {
   try {
     return call();
   } catch (error) {
-    if (codes.includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+    if (['ENOENT', 'ESRCH', ...also].includes(systemReason(error).code)) return undefined;
     throw error;
   }
 }

@@ -87,6 +87,20 @@ void describe('the fence', { concurrency: 4 }, () => {
     assert.deepEqual([ctdbd.state.bans, ctdbd.state.banS], [0, 600]);
   });
 
+  test('stops a node that shuts down only when it is cut off, and without a ban', async () => {
+    await using ctdbd = await startNode();
+    const smbd = await ctdbd.startSmbd();
+    ctdbd.set({ runState: 6 });
+    await ctdbd.rounds(5);
+    ctdbd.set(NODE_2_IS_LOST);
+    await ctdbd.rounds(11);
+    assert.deepEqual(alive(smbd), ALL_OF_SMBD);
+    ctdbd.set({ ...SHORT_KEEPALIVE, silent: [1] });
+    await ctdbd.until('the session is killed', () => !isRunning(smbd.session));
+    await ctdbd.rounds(2);
+    assert.equal(ctdbd.state.bans, 0);
+  });
+
   test('says so when EnableBans is 0', async () => {
     await using ctdbd = await startNode();
     ctdbd.set({ ...NODE_2_IS_LOST, tunables: { ...ctdbd.state.tunables, EnableBans: 0 } });

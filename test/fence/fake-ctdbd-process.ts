@@ -12,7 +12,16 @@ openSync(`${directory}/locking.tdb.0`, 'w');
 const state = {
   tunables: { KeepaliveInterval: 5, KeepaliveLimit: 5, EnableBans: 1 },
   flags: [0, 0, 0],
-  ...{ vnnMap: [0, 1, 2], generation: 7, banS: 0, mayLead: 1, leader: 0, version: 1 },
+  ...{
+    vnnMap: [0, 1, 2],
+    generation: 7,
+    banS: 0,
+    mayLead: 1,
+    leader: 0,
+    version: 1,
+    runState: 5,
+    silent: [],
+  },
   ...{ bans: 0, rounds: 0, deferredS: 0 },
 };
 const change = (changes) => process.send({ state: Object.assign(state, changes) });
@@ -47,7 +56,7 @@ const CONTROLS = {
   105: (data) => void change({ mayLead: data.readUInt32LE(0) }),
   109: (data) => void change({ banS: data.readUInt32LE(4), generation: 1, bans: state.bans + 1 }),
   110: () => u32(0, state.banS),
-  138: () => u32(5),
+  138: () => u32(state.runState),
 };
 
 const listeners = new Set();
@@ -70,6 +79,7 @@ function serve(socket, packet) {
     else if (to >= 0xf0000000) deliver(srvid, data);
     return;
   }
+  if (state.silent.includes(to)) return;
   if (opcode === 23) listeners.add({ socket, wanted: packet.subarray(40, 48) });
   const result = opcode === 23 ? 0 : CONTROLS[opcode](packet.subarray(60, 60 + packet.readUInt32LE(56)), to);
   const [status, data] = Buffer.isBuffer(result) ? [0, result] : [result ?? 0, Buffer.alloc(0)];

@@ -79,7 +79,7 @@ export class FakeCtdbd {
 
   /** The living processes that a helper has started for this ctdbd's fence. */
   fenceProcesses() {
-    const environ = (pid) => unlessGone(() => readFileSync(`/proc/${pid}/environ`, 'latin1'));
+    const environ = (pid) => unlessGone(() => readFileSync(`/proc/${pid}/environ`, 'latin1'), 'EACCES');
     return listProcesses().filter(({ pid }) =>
       environ(pid)?.split('\0').includes(`CTDBD=${this.process.pid}`),
     );

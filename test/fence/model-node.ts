@@ -5,7 +5,7 @@
 import { SILENT_LOG } from '../../src/base/log.ts';
 import { Fence } from '../../src/fence/fence.ts';
 import { RenewalDetector } from '../../src/fence/lock-watch.ts';
-import { STEP_MS } from '../../src/fence/timing.ts';
+import { BAN_S, STEP_MS } from '../../src/fence/timing.ts';
 import { ModelRecoverd } from './model-recoverd.ts';
 
 export const addressOf = (pnn) => `10.0.0.${pnn + 1}`;
@@ -158,15 +158,18 @@ export class ModelNode {
     world.note(`node ${this.pnn} ${isConnected ? 'connects to' : 'gives up'} node ${pnn}`);
   }
 
+  /** 0 lifts the ban. A renewal does not freeze the node again. */
   setBan(seconds) {
     const world = this.#world;
-    const untilMs = world.nowMs + seconds * 1_000;
-    if (untilMs < this.ban?.untilMs) world.fail(`a ban of node ${this.pnn} is shortened`);
-    if (this.ban === undefined) world.note(`node ${this.pnn} is banned for ${seconds} s`);
+    const before = this.ban;
+    this.ban = seconds === 0 ? undefined : { seconds, untilMs: world.nowMs + seconds * 1_000 };
+    if (before?.seconds > BAN_S && !(this.ban?.untilMs >= before.untilMs))
+      world.fail(`a ban of node ${this.pnn} is shortened`);
+    if (before !== undefined || seconds === 0) return;
+    world.note(`node ${this.pnn} is banned for ${seconds} s`);
     // An assumption of docs/safety.md: no client gets a session and a file between a waking and its ban.
     const isWaking = world.nowMs - this.#workedAtMs > FREEZE_MS;
     if (this.generation !== undefined && !isWaking) this.#freezesAtMs = world.nowMs + FREEZE_MS;
-    this.ban = { seconds, untilMs };
     [this.generation, this.isRecovering, this.hasAddresses] = [undefined, true, false];
   }
 

@@ -21,6 +21,7 @@ export class ModelRecoverd {
   #broadcastAtMs = 0;
   #deferredUntilMs = 0;
   #recoversAtMs;
+  #members;
   #hasLostLock = false;
   #isBanned = [];
   /** The nodes that have not confirmed the recovery mode, with which an election begins. */
@@ -108,6 +109,7 @@ export class ModelRecoverd {
         this.#hasLostLock = false;
       } else if (this.leader === node.pnn && this.#awaited === undefined) this.#broadcast(node.pnn);
     }
+    if (isInactive || this.holder === undefined) this.#recoversAtMs = undefined;
     if (this.#awaited !== undefined) this.#goOnWithElection();
     else if (isInactive) this.#heardAtMs = Math.max(this.#heardAtMs, nowMs - profile.leaderTimeoutMs + 1_000);
     else if (this.#hasLostLock || nowMs - this.#heardAtMs >= profile.leaderTimeoutMs) this.#startElection();
@@ -146,12 +148,15 @@ export class ModelRecoverd {
     const world = this.#world;
     const { nowMs, network } = world;
     const { pnn, peers, vnnMap } = this.#node;
-    const active = this.#active();
+    // A node that is banned meanwhile stays in the recovery, and is thawed by it.
+    if (this.#recoversAtMs === undefined) this.#members = this.#active();
+    const active = this.#members;
     const isNeeded =
       active.length !== vnnMap.length || active.some((one) => one.isRecovering || !vnnMap.includes(one.pnn));
     const answers = (one) =>
       one.pnn === pnn ||
       (one.isWorking &&
+        peers[one.pnn].isConnected &&
         one.peers[pnn].isConnected &&
         nowMs - peers[one.pnn].sinceMs >= JOIN_MS &&
         network.flows(pnn, one.pnn, nowMs) &&

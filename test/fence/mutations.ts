@@ -87,11 +87,7 @@ export const MUTATIONS = [
     "(mayBan && this.#hasCause)) return 'stopped';",
     "false) return 'stopped'; else if (isRecovered) return 'serving';",
   ),
-  stop(
-    'a ban is not renewed',
-    'banS === 0 || now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2',
-    'banS === 0',
-  ),
+  stop('a ban is not renewed', 'now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2', 'false'),
   stop('a ban may expire before the databases are frozen', '(banS === BAN_S && !isFrozen)', 'false'),
   stop("an administrator's ban is replaced", 'banS > BAN_S', 'false'),
   stop(
@@ -99,6 +95,7 @@ export const MUTATIONS = [
     'if (this.#mayHaveSessions || (hasCause && !state.isFrozen))',
     'if (false)',
   ),
+  stop('a ban that a recovery has thawed is only renewed', 'if (isThawed) daemon.ban(pnn, 0);', ''),
   stop('a hung node keeps its addresses', 'this.#tools.machine.removeAddresses(state.publicAddresses);', ''),
   stop('a stopped node recovers as soon as it has the lock', 'daemon.deferRecovery(DEFER_S);', ''),
   leaderCare('the holder of a hung ctdbd is not ended', '&& !this.#hasReleased', '&& false'),
