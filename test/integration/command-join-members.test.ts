@@ -84,12 +84,14 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
     const { id } = await listOn(fs1);
 
     await site.init(...THREE.slice(0, 2));
+    await assertRefused(fs1, 'join-order');
     await fs2.run('ip rule add to 10.0.0.1 ipproto tcp dport 2380 prohibit');
     await assertRefused(fs2, 'join-peers');
     await fs2.run('ip rule delete to 10.0.0.1');
     // The learner does not start, and the cluster of one keeps its quorum.
     await fs2.run(`echo 'if [ $1 = enable ]; then rm /run/hook; exit 1; fi' >/run/hook; ! ${fs2.join}`);
     assert.deepEqual((await listOn(fs1)).members, [' learner', 'fs1']);
+    await assertRefused(fs1, 'join-order');
     await site.init(...THREE);
     await assertRefused(fs3, 'join-learner');
     // It starts, as after a kill of `join` and a reboot.
@@ -99,6 +101,7 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
     await fs3.run(fs3.join);
     await untilServing([fs2, fs3]);
     assert.deepEqual(await listOn(fs3), { id, members: ['fs1', 'fs2', 'fs3'] });
+    assert.match(await fs1.run(fs1.join), /\+ hosts = .*10\.0\.0\.3/);
 
     await site.init(`${THREE[0]},retired`, ...THREE.slice(1));
     await fs3.stopMember();
@@ -120,6 +123,25 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
     assert.match(await fs2.run(fs2.join), /remove the retired member fs1/);
     assert.deepEqual(await listOn(fs2), { id, members: ['fs2', 'fs3'] });
     assert.doesNotMatch(await fs3.run(fs3.join), /remove the retired/);
+  });
+
+  test('a new member is waited for, but not by a renewal, nor by the removal that it needs', async () => {
+    using site = await makeSite();
+    await site.init(...THREE);
+    const [fs1, fs2] = await addNodes(site, THREE.slice(0, 2));
+    await Promise.all([fs1, fs2].map((node) => node.run(node.join)));
+    await untilServing([fs1, fs2]);
+    await site.init(...THREE, 'fs4=10.0.0.4');
+    await assertRefused(fs1, 'join-order');
+    await site.init(...THREE.with(2, `${THREE[2]},retired`), 'fs4=10.0.0.4');
+    const { status, stdout, stderr } = await fs1.try(fs1.join);
+    assert.ok(status === 0 && stderr.includes('[join-order]'), stderr);
+    assert.match(stdout, /remove the retired member fs3/);
+
+    await Promise.all([fs1, fs2].map((node) => node.stopMember()));
+    await site.init();
+    assert.match(await assertRefused(fs2, 'join-order'), /cannot find out/);
+    assert.match(await fs1.run(fs1.join), /update \S+client.pem/);
   });
 
   test('a cluster of release 1.2 carries on, and gets the mends', { skip: PREVIOUS.lacking }, async () => {

@@ -27,6 +27,7 @@ import { FILES } from '../../setup/layout.ts';
 import { etcdctlText } from './member-files.ts';
 import { planMember } from './member.ts';
 import { reportPeers } from './membership.ts';
+import { checkNewMembers } from './new-members.ts';
 import { planRetirement } from './retirement.ts';
 import { emptyJournal, type Journal, readJournal, saveJournal } from '../../setup/journal.ts';
 import { inferJournal } from '../../setup/old-journal.ts';
@@ -88,6 +89,7 @@ async function makePlan(
   await plan.addFile(FILES.client, bundle.client, { isSecret: true });
   await plan.addFile(FILES.etcdctl, etcdctlText(bundle.cluster));
   await planMember(plan, bundle, installed, options, context);
+  if (installed !== undefined) await checkNewMembers(plan, bundle, installed);
   if (options.prepare) {
     // Planned and dropped, so that no refusal waits for the downtime.
     const later = new Plan(context.run);
