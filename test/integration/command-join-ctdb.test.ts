@@ -74,6 +74,23 @@ describe("join and CTDB's files", { skip: process.getuid() !== 0 && 'needs root'
     );
   });
 
+  test("refuses a bundle from an outdated copy of init's directory, and its remedy works", async () => {
+    using node = await makeSandbox('10.0.0.1');
+    const retired = PLAIN.with(2, 'fs3=10.0.0.3,retired');
+    const added = [...PLAIN, 'fs4=10.0.0.4,ctdb-only'];
+    for (const list of [retired, added, PLAIN.with(2, 'fs3=10.0.0.3')]) {
+      await node.run(`rm -rf /etc/ctdb-etcd /etc/ctdb/*; cd ${directory}; rm -rf latest copy
+        cp -a plain latest; cp -a plain copy`);
+      await init('latest', ...list);
+      await node.run(joinPlain('latest'));
+      await init('copy');
+      await assertRefused(node, 'join-stale', joinPlain('copy'));
+    }
+    await node.run(`cp /etc/ctdb-etcd/cluster.json ${directory}/copy`);
+    await init('copy');
+    await node.run(joinPlain('copy'));
+  });
+
   test('raises RecoveryDropAllIPs only while the node can fence', async () => {
     using node = await makeSandbox('10.0.0.1');
     const raises = async (script) => {

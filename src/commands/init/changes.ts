@@ -30,7 +30,7 @@ function forbiddenChange(before: Outline, after: Outline): string | undefined {
     if (node === undefined)
       return `${old.name} is missing: a node that goes stays in the list, with ,retired`;
     if (old.isRetired && !node.isRetired)
-      return `${old.name} is retired for good: add it with another name and address`;
+      return `${old.name} is retired for good: add it with another name and address, or, if no node has joined since, restore cluster.json from an earlier bundle`;
     if (node.isRetired && node.address !== old.address)
       return `${old.name} has to be retired with its address ${old.address}`;
     if (old.runsEtcd && !node.runsEtcd && !node.isRetired)

@@ -163,6 +163,13 @@ async function checkSuccession(
   const remedy = "run init on the cluster's own directory, and use the new bundle";
   if (installed.caFingerprint !== cluster.caFingerprint)
     throw new SetupError('join-stale', 'the bundle has another CA than this node', remedy);
+  const [forgotten] = installed.nodes.flatMap((old) => forgottenChange(old, cluster) ?? []);
+  if (forgotten !== undefined)
+    throw new SetupError(
+      'join-stale',
+      `the bundle is from an outdated copy of init's directory: ${forgotten}`,
+      `use the latest directory; if that is lost, copy this node's ${FILES.installed} into the old one, and run init again`,
+    );
   // A certificate from the future, made with a clock that was ahead, must not keep its correction out.
   const installedAtMs = issuedAtMs(await readIfPresent(FILES.client));
   if (installedAtMs <= nowMs && installedAtMs > issuedAtMs(client))
@@ -171,6 +178,15 @@ async function checkSuccession(
     ({ name, runsCtdb }) => name === node.name && runsCtdb === node.runsCtdb,
   );
   return hasSameRole ? installed : undefined;
+}
+
+/** What `cluster` takes back of a node, although no run of `init` can. */
+function forgottenChange({ name, isRetired, runsEtcd }: Node, cluster: Cluster): string | undefined {
+  const node = cluster.nodes.find((one) => one.name === name);
+  if (node === undefined) return `it lacks ${name}`;
+  if (node.isRetired) return undefined;
+  if (isRetired) return `it does not know that ${name} is retired`;
+  return runsEtcd && !node.runsEtcd ? `it lacks the member of ${name}` : undefined;
 }
 
 /** 0 for a certificate that is missing or damaged, which any bundle may replace. */
