@@ -31,8 +31,8 @@ export interface Cluster {
   /** The name of the lock, in upper case. */
   readonly name: string;
   readonly profile: ProfileName;
-  /** Some run of `init` had --profile. Only then may the profile replace values that a site has set. */
-  readonly isProfileGiven: boolean;
+  /** How many runs of `init` had --profile. After each, the profile replaces values that a site has set, once. */
+  readonly profileCount: number;
   /** etcd's --initial-cluster-token. It is random, so that a later cluster on the same addresses has another ID. */
   readonly token: string;
   /** A decimal uint64. It follows from the first members, and stays when members come and go. */

@@ -36,7 +36,7 @@ export interface Bundle {
 
 const LATEST_FORMAT = 2;
 /** The keys in the order in which they are written and summed. */
-const KEYS = 'format name profile profileGiven token id caFingerprint nodes node ca client member'.split(' ');
+const KEYS = 'format name profile profileCount token id caFingerprint nodes node ca client member'.split(' ');
 // A bundle for three nodes has 3 KiB.
 const LARGEST_FILE_BYTES = 65_536;
 
@@ -54,15 +54,17 @@ const checksumOf = (fields: object): string =>
 const formatOf = (cluster: Cluster): number =>
   hasFirstMembers(cluster) && !cluster.nodes.some(({ isRetired }) => isRetired) ? 1 : 2;
 
+/** Release 1.2 writes no count. Any profile but the default can only have been given. */
+const leastCountOf = (profile: string): number => (profile === 'default' ? 0 : 1);
+
 /** The text of a file that describes the cluster, and has `more` fields. */
 export function formatCluster(cluster: Cluster, more: object = {}): string {
-  const { name, profile, isProfileGiven, token, id, caFingerprint, nodes } = cluster;
+  const { name, profile, profileCount, token, id, caFingerprint, nodes } = cluster;
   const fields = {
     format: `ctdb_etcd_lock ${formatOf(cluster)}`,
     name,
     profile,
-    // Any other profile can only have been given.
-    ...(isProfileGiven && profile === 'default' && { profileGiven: 'yes' }),
+    ...(profileCount > leastCountOf(profile) && { profileCount: String(profileCount) }),
     token,
     id,
     caFingerprint,
@@ -102,7 +104,7 @@ function fieldsOf(text: string): Field {
 const clusterOf = (field: Field): Cluster => ({
   name: parseName(field('name')).toUpperCase(),
   profile: parseProfile(field('profile')),
-  isProfileGiven: field('profile') !== 'default' || field('profileGiven', /^(?:yes)?$/) === 'yes',
+  profileCount: Math.max(Number(field('profileCount', /^\d{0,9}$/)), leastCountOf(field('profile'))),
   token: field('token', /^[0-9a-f]{32}$/),
   id: field('id', /^\d{1,20}$/),
   caFingerprint: field('caFingerprint'),

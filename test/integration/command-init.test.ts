@@ -167,13 +167,13 @@ test('members come and go one a step; a retired node keeps its number, and loses
     return { ...(await readCluster(path)), format, stdout, isWeak: stderr.includes('[init-quorum]') };
   };
   const first = await step('--name', 'FILES', ...list);
-  assert.deepEqual([first.format, first.isProfileGiven, first.isWeak], ['ctdb_etcd_lock 1', false, false]);
+  assert.deepEqual([first.format, first.profileCount, first.isWeak], ['ctdb_etcd_lock 1', 0, false]);
   const tuned = await step('--profile', 'default');
-  assert.deepEqual([tuned.format, tuned.isProfileGiven], ['ctdb_etcd_lock 1', true]);
+  assert.deepEqual([tuned.format, tuned.profileCount], ['ctdb_etcd_lock 1', 1]);
 
   list[3] = 'd=10.0.0.4';
   const grown = await step(...list);
-  assert.deepEqual([grown.format, grown.isProfileGiven, grown.isWeak], ['ctdb_etcd_lock 2', true, true]);
+  assert.deepEqual([grown.format, grown.profileCount, grown.isWeak], ['ctdb_etcd_lock 2', 1, true]);
   assert.match(grown.stdout, /one member a step/);
   list[1] = 'vote=10.0.0.2,retired';
   assert.equal((await step(...list)).isWeak, false);

@@ -72,6 +72,17 @@ describe("join and CTDB's files", { skip: process.getuid() !== 0 && 'needs root'
       await tuned(),
       'KeepaliveLimit=5\nRecoveryDropAllIPs=86400\nlock_ttl = 9\n\tleader timeout = 5\n',
     );
+
+    // Each --profile counts once, also for the profile that the cluster has.
+    const ttlAfter = async (...args) => {
+      await node.run("sed -i 's/^lock_ttl.*/lock_ttl = 15/' /etc/ctdb/etcd");
+      await init('given', ...args);
+      await node.run(joinPlain('given'));
+      return Number(/lock_ttl = (\d+)/.exec(await tuned())[1]);
+    };
+    assert.equal(await ttlAfter('--profile', 'fast'), 6);
+    assert.equal(await ttlAfter(), 15);
+    assert.equal(await ttlAfter('--profile', 'fast'), 6);
   });
 
   test("refuses a bundle from an outdated copy of init's directory, and its remedy works", async () => {

@@ -143,13 +143,13 @@ function clusterOf(
     );
   const name = parseName(givenName).toUpperCase();
   const profile = parseProfile(options.profile ?? earlier?.profile ?? 'default');
-  const isProfileGiven = options.profile !== undefined || earlier?.isProfileGiven === true;
+  const profileCount = (earlier?.profileCount ?? 0) + (options.profile === undefined ? 0 : 1);
   const nodes = earlier !== undefined && operands.length === 0 ? earlier.nodes : parseNodes(operands);
   if (earlier === undefined) {
     const token = randomBytes(16).toString('hex');
-    return { name, profile, isProfileGiven, nodes, token, id: bootstrapIdOf({ nodes, token }) };
+    return { name, profile, profileCount, nodes, token, id: bootstrapIdOf({ nodes, token }) };
   }
-  const changed = { ...earlier, name, profile, isProfileGiven, nodes: withEarlierNumbers(nodes, earlier) };
+  const changed = { ...earlier, name, profile, profileCount, nodes: withEarlierNumbers(nodes, earlier) };
   checkChange(earlier, changed);
   return changed;
 }

@@ -86,7 +86,7 @@ export async function planCtdbNode(
   }
 
   const isChosen =
-    (cluster.isProfileGiven && installed?.isProfileGiven !== true) ||
+    cluster.profileCount > (installed?.profileCount ?? 0) ||
     cluster.profile !== (installed ?? cluster).profile;
   const profile = isChosen ? PROFILES[cluster.profile] : undefined;
   const isLegacy = (await readAsCtdbConf(Buffer.alloc(0), run, env)).option === 'recovery lock';
@@ -165,7 +165,7 @@ async function helperConfigOf({ env, journal, cluster, installed, profile }: Sit
   const settings = isNew
     ? { ...connectionOf(cluster), ...(!has('accept_warnings') && ACCEPTED_WARNINGS) }
     : { ...(hosts !== hostsOf(installed) && { hosts }) };
-  const timing = isNew && cluster.isProfileGiven ? PROFILES[cluster.profile] : profile;
+  const timing = isNew && cluster.profileCount > 0 ? PROFILES[cluster.profile] : profile;
   return edit(journal, 'etcd', present, { ...settings, ...timing?.config });
 }
 
