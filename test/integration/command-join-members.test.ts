@@ -191,6 +191,18 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
     },
   );
 
+  test('after leave, join names the data that was moved aside, and goes on with it', async () => {
+    using site = await makeSite();
+    await site.init(THREE[0]);
+    const fs1 = await site.addNode('fs1', '10.0.0.1');
+    await fs1.run(fs1.join);
+    await fs1.etcdctl('put x kept');
+    await fs1.run('ctdb_etcd_lock leave --force');
+    const [wayBack] = /mv -T \S+ \S+/.exec(await assertRefused(fs1, 'join-quorum'));
+    await fs1.run(`${wayBack}; ${fs1.join}`);
+    assert.match(await fs1.etcdctl('get x'), /kept/);
+  });
+
   test('a member that etcd has removed is not taken for one that waits', async () => {
     using site = await makeSite();
     await site.init(...THREE);

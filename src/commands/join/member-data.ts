@@ -86,10 +86,14 @@ export async function hasBeenMember(bundle: Bundle, installed: Cluster | undefin
   // The only trace that release 1.2 leaves. A node that became a member later was not one in that list.
   if (installed !== undefined && membersOf(installed).some(({ name }) => name === bundle.node.name))
     return true;
-  // `leave` moves the data aside.
+  return (await findDataAside(bundle)) !== undefined;
+}
+
+/** The latest directory into which `leave` has moved the data of this member. */
+export async function findDataAside(bundle: Bundle): Promise<string | undefined> {
   const [parent, own] = [dirname(STATE_DIRECTORY), basename(dataDirectoryOf(bundle))];
-  return (await namesIn(parent)).some(
-    (name) =>
-      name.startsWith(`${basename(STATE_DIRECTORY)}.`) && existsSync(`${parent}/${name}/${own}/member`),
-  );
+  return (await namesIn(parent))
+    .map((name) => `${parent}/${name}`)
+    .sort()
+    .findLast((path) => path.startsWith(`${STATE_DIRECTORY}.`) && existsSync(`${path}/${own}/member`));
 }

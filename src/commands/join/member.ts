@@ -14,7 +14,7 @@ import { readUnit } from '../../setup/systemd.ts';
 import type { CommandContext } from '../context.ts';
 import { findEtcd } from './etcd-program.ts';
 import { surveyOthers } from './live-cluster.ts';
-import { findWalDirectory, hasBeenMember, hasLog } from './member-data.ts';
+import { findDataAside, findWalDirectory, hasBeenMember, hasLog } from './member-data.ts';
 import { bootstrapText, closedBootstrapText, settingsText, unitText } from './member-files.ts';
 import { isStillLearner, planMembership, promote, refuseOtherCluster } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
@@ -48,7 +48,11 @@ export async function planMember(
   if (isNew) {
     // A member without data that systemd keeps restarting must not start halfway through these changes.
     if (unit.isRunning) plan.addCommand('systemctl', 'stop', SERVICE);
-    const history = { replace: options.replace, hasBeenMember: await hasBeenMember(bundle, installed) };
+    const history = {
+      replace: options.replace,
+      hasBeenMember: await hasBeenMember(bundle, installed),
+      dataAside: await findDataAside(bundle),
+    };
     const entry = await planMembership(plan, bundle, history);
     await plan.addFile(FILES.bootstrap, bootstrapText(bundle, entry));
     isLearner = entry.isLearner;

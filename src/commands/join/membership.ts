@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorText, SetupError } from '../../base/errors.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { hasFirstMembers, membersOf, PEER_PORT, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { GatewayMember } from '../../etcd/gateway.ts';
@@ -32,6 +33,8 @@ export interface History {
   readonly replace: boolean;
   /** This node shows that it has been a member. */
   readonly hasBeenMember: boolean;
+  /** Where `leave` has moved the member's data. */
+  readonly dataAside: string | undefined;
 }
 
 export interface Entry extends Bootstrap {
@@ -49,16 +52,22 @@ export function refuseOtherCluster({ views, failures }: Survey): void {
     );
 }
 
+/** The first remedy, if there is one, for a member without its data. */
+const wayBack = ({ dataAside }: History): string =>
+  dataAside === undefined
+    ? ''
+    : `to go on with the data that was moved aside, run mv -T ${shellWord(dataAside)} ${STATE_DIRECTORY} and repeat the command; otherwise, `;
+
 function noQuorum({ cluster, node }: Bundle, { failures }: Survey, history: History): SetupError {
   const why = history.hasBeenMember
-    ? `${node.name} has lost its data, and can only join the running cluster`
+    ? `${node.name} is without its data, and can only join the running cluster`
     : `${node.name} has to join a running cluster`;
   const silent = failures.length === 0 ? '' : `: ${failuresText(failures)}`;
   const mayBeNew = !history.hasBeenMember && !history.replace && !hasFirstMembers(cluster);
   return new SetupError(
     'join-quorum',
     `${why}, and no majority of its members answers${silent}`,
-    `start the other members, and open port ${PEER_PORT} between them; if ${mayBeNew ? 'the cluster has never run' : 'a majority has lost its data'}, ${START_OVER}`,
+    `${wayBack(history)}start the other members, and open port ${PEER_PORT} between them; if ${mayBeNew ? 'the cluster has never run' : 'a majority has lost its data'}, ${START_OVER}`,
   );
 }
 
@@ -84,8 +93,12 @@ export async function planMembership(plan: Plan, bundle: Bundle, history: Histor
   if (!isAwaited) {
     const isReturning = old !== undefined || history.hasBeenMember || hasFirstMembers(cluster);
     if (isReturning && !history.replace) {
-      const message = `${node.name} has been a member of this cluster, and its data is not on this node`;
-      throw new SetupError('join-replace', message, 'if the old node is gone for good, add --replace');
+      const message = `${node.name} has been a member of this cluster, and its data is not in ${STATE_DIRECTORY}`;
+      throw new SetupError(
+        'join-replace',
+        message,
+        `${wayBack(history)}if the old node is gone for good, add --replace`,
+      );
     }
     await checkEntry(bundle, view, old, unreachable);
     if (old !== undefined)
