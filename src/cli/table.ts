@@ -161,7 +161,8 @@ export const COMMANDS = {
     options: {
       out: { value: path('DIR'), required: true, help: 'write into DIR, and nowhere else' },
       name: {
-        value: LOCK_OPTIONS.name.value,
+        // `init` has a stricter rule than the helper, and states it itself.
+        value: { name: 'NAME', want: 'a name', read: (text: string) => text },
         help: 'name of the lock, usually the NetBIOS name of the cluster',
       },
       profile: {

@@ -99,7 +99,7 @@ test('a CA or a description that is missing or damaged is not made anew', async 
 
 test('bad arguments create nothing, and two members get a warning', async () => {
   const fresh = `${out}.2`;
-  for (const args of [NODES, ['--name', 'FILES'], ['--name', '%H', ...NODES]])
+  for (const args of [NODES, ['--name', 'FILES'], ['--name', '%H', ...NODES], ['--name', 'A B', ...NODES]])
     assert.match((await init(fresh, ...args)).stderr, /\[init-argument\]/);
   assert.ok(!existsSync(fresh));
   const { status, stderr } = await init(fresh, '--name', 'FILES', ...NODES.slice(0, 2));
@@ -175,6 +175,11 @@ test('members come and go one a step; a retired node keeps its number, and loses
   const grown = await step(...list);
   assert.deepEqual([grown.format, grown.profileCount, grown.isWeak], ['ctdb_etcd_lock 2', 1, true]);
   assert.match(grown.stdout, /one member a step/);
+  assert.match((await step(...list)).stdout, /join it first/);
+  assert.match(
+    (await init(directory, ...list.with(2, 'c=10.0.0.3,etcd-only'))).stderr,
+    /c .*become etcd-only/,
+  );
   list[1] = 'vote=10.0.0.2,retired';
   assert.equal((await step(...list)).isWeak, false);
   const last = await step(...list.with(0, 'a=10.0.0.1,retired'));

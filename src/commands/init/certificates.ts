@@ -105,7 +105,9 @@ export async function issue(request: Request, { run, nowMs, directory, caFile }:
     };
     for (const [name, text] of Object.entries(files))
       await writeFile(join(work, name), text, { mode: 0o600 });
-    await mustRun(runThere, 'openssl', 'req', '-new', '-key', 'key.pem', '-out', 'request.pem');
+    // With -out, openssl does not notice a full disk.
+    const signingRequest = await mustRun(runThere, 'openssl', 'req', '-new', '-key', 'key.pem');
+    await writeFile(join(work, 'request.pem'), `${signingRequest}\n`);
     const signer =
       caFile === undefined
         ? ['-selfsign', '-keyfile', 'key.pem']

@@ -1,6 +1,13 @@
 /** What a later run of `init` may change about a cluster, and what the administrator has to do then. */
 import { SetupError } from '../../base/errors.ts';
-import { type Cluster, membersOf, type Node, nodeText, numberedNodesOf } from '../../bundle/cluster.ts';
+import {
+  type Cluster,
+  hasFirstMembers,
+  membersOf,
+  type Node,
+  nodeText,
+  numberedNodesOf,
+} from '../../bundle/cluster.ts';
 import { PROGRAM } from '../../cli/table.ts';
 
 type Outline = Pick<Cluster, 'name' | 'nodes'>;
@@ -35,6 +42,7 @@ function forbiddenChange(before: Outline, after: Outline): string | undefined {
       return `${old.name} has to be retired with its address ${old.address}`;
     if (old.runsEtcd && !node.runsEtcd && !node.isRetired)
       return `${old.name} can lose its member only by being retired`;
+    if (old.hasPnn && !node.hasPnn) return `${old.name} has a number in CTDB, so it cannot become etcd-only`;
   }
   const numbered = namesOf(numberedNodesOf(after));
   if (numberedNodesOf(before).some(({ name }, pnn) => numbered[pnn] !== name))
@@ -79,9 +87,11 @@ function stepsFor(node: Node, old: Node | undefined): string[] {
 }
 
 /** What the administrator has to do about the changes, in this order. */
-export function stepsAfter(before: Outline, after: Outline): string[] {
+export function stepsAfter(before: Outline, after: Omit<Cluster, 'caFingerprint'>): string[] {
   const steps = after.nodes.flatMap((node) => stepsFor(node, nodeIn(before, node)));
-  if (changedMembers(before, after).length === 0) return steps;
+  // An earlier run may have added one, and `init` cannot know whether it has joined.
+  if (changedMembers(before, after).length === 0)
+    return hasFirstMembers(after) ? steps : ['if a new member has not joined yet, join it first', ...steps];
   return [
     ...steps,
     'one member a step: finish this on all nodes before you change the list again',
