@@ -170,7 +170,11 @@ for (const shell of ['dash', 'bash']) {
       for (const severity of ['', 'never', 'critical', 'warning']) {
         options(severity === '' ? '' : `CTDB_ETCD_LOCK_UNHEALTHY=${severity}\n`);
         statuses[severity] = [];
-        for (const line of [OK, WARNING, CRITICAL, 'CTDB LOCK UNKNOWN - no result within 20 s']) {
+        const others = [
+          'CTDB LOCK UNKNOWN - no result within 20 s',
+          'CTDB LOCK WARNING - node 2 [ctdb-node-down]',
+        ];
+        for (const line of [OK, WARNING, CRITICAL, ...others]) {
           prints(line);
           age('started', 300);
           await event();
@@ -179,10 +183,10 @@ for (const shell of ['dash', 'bash']) {
         }
       }
       assert.deepEqual(statuses, {
-        '': [0, 0, 0, 0],
-        never: [0, 0, 0, 0],
-        critical: [0, 0, 1, 0],
-        warning: [0, 1, 1, 0],
+        '': [0, 0, 0, 0, 0],
+        never: [0, 0, 0, 0, 0],
+        critical: [0, 0, 1, 0, 0],
+        warning: [0, 1, 1, 0, 0],
       });
     });
 
