@@ -1,5 +1,6 @@
 // The fence beside what an administrator does: settings, bans, other servers on the node, and `handover`.
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { appendFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -14,11 +15,11 @@ import { seconds } from './support/trial.ts';
 // Longer than a ban of the fence.
 const OUTLASTING_MS = 8_000;
 
-/** Changes a file of a node's /etc/ctdb until the fault ends. */
-async function changeFile(trial, node, name, change) {
+/** Changes a file of a node's /etc/ctdb until the fault ends, or until `defer` has its function called. */
+async function changeFile(trial, node, name, change, defer = (undo) => trial.defer(undo)) {
   const file = join(node.plan.directory, 'etc', name);
   const text = await readFile(file);
-  trial.defer(async () => {
+  defer(async () => {
     // In one step, because the fence reads it meanwhile.
     await writeFile(`${file}.new`, text, { mode: 0o600 });
     await rename(`${file}.new`, file);
@@ -26,10 +27,16 @@ async function changeFile(trial, node, name, change) {
   await change(file);
 }
 
-/** Sets `fence = no` on all running nodes. */
-async function turnFenceOff(trial) {
+/** Sets `fence = no` on all running nodes until the test ends. Before all are back, a fence would still have a cause. */
+async function turnFenceOff(trial, test) {
   for (const node of trial.ctdb.nodes)
-    await changeFile(trial, node, 'etcd', (file) => appendFile(file, 'fence = no\n'));
+    await changeFile(
+      trial,
+      node,
+      'etcd',
+      (file) => appendFile(file, 'fence = no\n'),
+      (undo) => test.after(() => existsSync(node.plan.directory) && undo()),
+    );
 }
 
 const WITHOUT_FENCE = ['granted twice', 'records lost', 'ban of 300 s'];
@@ -86,8 +93,8 @@ async function addressOfPort({ ctdb }, node, port) {
 stage('the fence and the administrator', {}, (scene) => {
   scene.long(
     'fence = no holds for a leader that runs already, and both sides grant one file',
-    async (trial, play) => {
-      await turnFenceOff(trial);
+    async (trial, play, test) => {
+      await turnFenceOff(trial, test);
       const { leader, network } = trial;
       // One after the other, or CTDB's own ban could come first and hide a stop.
       const fault = async () => {
@@ -107,9 +114,9 @@ stage('the fence and the administrator', {}, (scene) => {
     },
   );
 
-  scene.long('with fence = no, the holder of a hung ctdbd is still ended', async (trial, play) => {
+  scene.long('with fence = no, the holder of a hung ctdbd is still ended', async (trial, play, test) => {
     const { leader } = trial;
-    await turnFenceOff(trial);
+    await turnFenceOff(trial, test);
     await play({ lost: [leader], fault: () => trial.hang(leader.ctdbd()), tolerated: WITHOUT_FENCE });
     assert.equal(trial.judge.lines(/\[lost-ctdbd\]$/).length, 1);
     assert.deepEqual(stopsOf(trial), []);
@@ -165,10 +172,10 @@ stage('the fence and the administrator', {}, (scene) => {
     async (trial, play, test) => {
       const { leader, other: target, third } = trial;
       const fault = async () => {
-        const handover = target.run(HELPER, ['handover', '--to', String(target.pnn)], 60_000);
+        // It dies with its node.
+        target.run(HELPER, ['handover', '--to', String(target.pnn)], 30_000).catch(() => undefined);
         await trial.awaitLine(/^Releasing cluster lock/, [leader]);
         await trial.powerOff(target);
-        await handover;
       };
       const lasts = async () => {
         const fromMs = Date.now();
