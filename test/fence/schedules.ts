@@ -1,4 +1,5 @@
 /** What happens to the model, and what has to be true afterwards. Each schedule follows from its family and its number. */
+import { limitsOf } from '../../src/fence/timing.ts';
 import { Random } from '../sim/random.ts';
 import { Model } from './model.ts';
 
@@ -148,7 +149,7 @@ const SINGLE_FAULTS = {
   'a fence is started again while its node is cut off': (model, node) => {
     node.reachesEtcd = false;
     for (const other of model.nodes) if (other !== node) cutBoth(model, node, other);
-    model.run(model.random.between(0, model.deadMs - 3_500));
+    model.run(model.random.between(0, model.deadMs - limitsOf(model.deadMs).marginMs - 2_000));
     node.startFence(750);
     return [node.pnn];
   },
