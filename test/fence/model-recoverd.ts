@@ -165,7 +165,10 @@ export class ModelRecoverd {
     else if (nowMs >= (this.#recoversAtMs ??= nowMs + RECOVERY_MS)) {
       const members = active.map((one) => one.pnn);
       world.note(`node ${pnn} recovers nodes ${members.join(', ')}`);
-      for (const one of active) one.recover(nowMs, members);
+      for (const one of active) {
+        one.recover(nowMs, members);
+        one.recoverd.#isBanned = [...this.#isBanned]; // a recovery gives all nodes the leader's flags
+      }
       this.#recoversAtMs = undefined;
     }
   }
