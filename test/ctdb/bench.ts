@@ -161,7 +161,7 @@ writeBlock('what users notice', TABLE_EVENTS, ['default'], (used, rounds, load) 
   const method = `Measured with version ${version} by \`npm run bench:ctdb\`: smbd and CTDB ${ctdbVersion} on three nodes, etcd ${etcdVersion(DEFAULT_RELEASE)} with
 three members, all on one machine with ${cpus().length} cores, at a load of ${load}.
 Clients of Samba write a record and read it back, five times a second. A pause is the time between
-two records; the table has the shortest and the longest of ${rounds} trials. *Nothing*: no pause reached 1 s. *Reconnect*: the
+two records; the table has ${rounds === 1 ? 'one trial of each event' : `the shortest and the longest of ${rounds} trials`}. *Nothing*: no pause reached 1 s. *Reconnect*: the
 client lost its connection and made a new one. That can also happen on another node, when CTDB moves addresses back.
 The run fails unless each acknowledged record is in the file afterwards, once and whole.`;
   return pausesTable(used, method);
@@ -173,7 +173,7 @@ writeBlock(
   Object.keys(PROFILES),
   (used, rounds, load) => `${profilesTable(used)}
 
-Measured with version ${version} [as above](#what-users-notice), in ${rounds} trials on ${cpus().length} cores at a load of ${load}, by
+Measured with version ${version} [as above](#what-users-notice), in ${rounds === 1 ? 'one trial' : `${rounds} trials`} on ${cpus().length} cores at a load of ${load}, by
 \`npm run bench:ctdb -- --events profiles --profiles default,fast --kinds ours,fcntl\`.
 `,
 );

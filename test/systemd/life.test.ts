@@ -259,9 +259,7 @@ describe('a hardware refresh', () => {
   after(() => site.destroyAll());
 
   test("all three machines are exchanged, and CTDB's records stay", async (t) => {
-    await site.nodes[0].run(
-      'ctdb attach life.tdb persistent; echo kept >value; ctdb pstore life.tdb key value',
-    );
+    await site.nodes[0].run('ctdb attach life.tdb persistent; ctdb pstore life.tdb key kept');
     await change(t, site, 'grow', await site.install(4));
     await change(t, site, 'retire', site.node('fs1'));
     for (const [count, ...retired] of [
