@@ -93,6 +93,7 @@ let_go
 
 echo 127.0.0.2 >>/etc/ctdb/nodes
 echo '192.0.2.7/32 lo' >/etc/ctdb/public_addresses
+restorecon /etc/ctdb/public_addresses
 take_and_release 'a second node that is down'
 check 'the fence runs in ctdbd_t' is_confined "$(pgrep -x ctdb_etcd_fence)"
 start_smbd
