@@ -150,7 +150,7 @@ export class Fence implements DaemonListener {
   #begin(cause: Cause, facts: Facts | undefined): void {
     const { log } = this.#tools;
     const wasStopped = this.#stop.isStopped;
-    this.#stop.begin();
+    this.#stop.begin(cause === 'fence-ctdbd' ? this.#observer.state : undefined);
     this.#ask();
     if (wasStopped) return;
     const lost = facts?.peers.filter((peer) => isLost(peer, facts.limits)).map(({ pnn }) => pnn) ?? [];

@@ -9,6 +9,8 @@ import { listProcesses, openFilesOf, unlessGone } from '../process/process-table
 export interface Machine {
   /** Kills the sessions of smbd. */
   endSessions(): void;
+  /** They write nothing more, and their clients do not notice. */
+  suspendSessions(): void;
   removeAddresses(addresses: readonly string[]): void;
   /** The pids of the helpers that CTDB's recovery daemon has started. Only the holder lives for more than seconds. */
   helpers(): number[];
@@ -60,6 +62,9 @@ export function makeMachine(ctdbdPid: number, run: RunCommand, onFailure: (what:
   return {
     endSessions() {
       for (const pid of attempt(FIND, sessions) ?? []) signal("kill smbd's sessions", pid, 'SIGKILL');
+    },
+    suspendSessions() {
+      for (const pid of attempt(FIND, sessions) ?? []) signal("suspend smbd's sessions", pid, 'SIGSTOP');
     },
     removeAddresses(addresses) {
       if (addresses.length === 0) return;

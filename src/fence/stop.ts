@@ -8,7 +8,7 @@ const DEFER_S = Math.ceil((ETCD_TIMEOUT_MS + RENEW_MS + 3 * STEP_MS) / 1_000);
 
 interface Tools {
   readonly daemon: Pick<Daemon, 'ban' | 'deferRecovery'>;
-  readonly machine: Pick<Machine, 'endSessions' | 'removeAddresses'>;
+  readonly machine: Pick<Machine, 'endSessions' | 'suspendSessions' | 'removeAddresses'>;
   readonly now: () => number;
 }
 
@@ -35,10 +35,19 @@ export class Stop {
     return this.#mayHaveSessions;
   }
 
-  /** A ban alone is not enough: it leaves open files to clients of the node's own address. */
-  begin(): void {
+  /**
+   * A ban alone is not enough: it leaves open files to clients of the node's own address.
+   * @param hung the last state of ctdbd, if its silence is the cause
+   */
+  begin(hung?: DaemonState): void {
     this.#isStopped = this.#mayHaveSessions = true;
-    this.#endSessions();
+    if (hung === undefined) this.#endSessions();
+    else {
+      // The next step kills them, when the addresses are gone. A client that noticed earlier would connect again, and wait
+      // for its own timeout: the node that takes the address over resets only connections that CTDB has learned of.
+      this.#tools.machine.suspendSessions();
+      this.#actAlone(hung);
+    }
   }
 
   /** Call it with each state of ctdbd, at once: a ban replaces any other, so it has to be based on the present one. */
@@ -57,10 +66,7 @@ export class Stop {
   withoutCtdbd(state: DaemonState): void {
     // A client that connects meanwhile waits for ctdbd, and would race with the ban.
     if (this.#tools.now() - this.#endedAtMs >= PING_MS) this.#endSessions();
-    if (this.#hasActedAlone) return;
-    this.#hasActedAlone = true;
-    this.#tools.machine.removeAddresses(state.publicAddresses);
-    this.#ban(state, true);
+    this.#actAlone(state);
   }
 
   /**
@@ -72,6 +78,13 @@ export class Stop {
     if (!this.#isStopped || now() - this.#deferredAtMs < RENEW_MS) return;
     this.#deferredAtMs = now();
     daemon.deferRecovery(DEFER_S);
+  }
+
+  #actAlone(state: DaemonState): void {
+    if (this.#hasActedAlone) return;
+    this.#hasActedAlone = true;
+    this.#tools.machine.removeAddresses(state.publicAddresses);
+    this.#ban(state, true);
   }
 
   #endSessions(): void {

@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
+import { makeMachine } from '../../src/fence/machine.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';
 import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../fence/control-contract.ts';
 import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { freePort } from '../support/ports.ts';
-import { isRunning } from '../support/processes.ts';
+import { isRunning, processState } from '../support/processes.ts';
 
 const [DISCONNECTED, STOPPED] = [0x1, 0x20];
 const NODE_2_IS_LOST = { flags: [0, 0, DISCONNECTED], leader: null };
@@ -76,6 +77,17 @@ void describe('the fence', { concurrency: 4 }, () => {
     assert.deepEqual([ctdbd.state.banS, ctdbd.ipCommands], [6, '']);
     assert.equal(ctdbd.lines('fence-no-etcd').length, 1);
     assert.match(ctdbd.lines('fence-no-etcd')[0], /\bnode 2\b/);
+  });
+
+  test('suspends only those sessions', async () => {
+    await using ctdbd = await startNode();
+    const [own, foreign] = [await ctdbd.startSmbd(), await ctdbd.startSmbd('other.tdb.0')];
+    const machine = makeMachine(ctdbd.process.pid, undefined, assert.fail);
+    machine.suspendSessions();
+    await ctdbd.until('the session is suspended', () => processState(own.session) === 'T');
+    const suspended = [own, foreign].flatMap(Object.values).filter((pid) => processState(pid) === 'T');
+    machine.endSessions();
+    assert.deepEqual(suspended, [own.session]);
   });
 
   test("leaves an administrator's ban as it is", async () => {

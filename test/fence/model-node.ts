@@ -89,11 +89,13 @@ export class ModelNode {
       ban: (_, seconds) => this.#local.push(() => this.setBan(seconds)),
       deferRecovery: (seconds) => this.#local.push(() => this.recoverd.defer(seconds)),
     };
+    const endSessions = () => {
+      this.hasSessions = false;
+      world.onStop(this);
+    };
     const machine = {
-      endSessions: () => {
-        this.hasSessions = false;
-        world.onStop(this);
-      },
+      endSessions,
+      suspendSessions: endSessions,
       removeAddresses: () => (this.hasAddresses = false),
       helpers: () => (this.recoverd.holder === undefined ? [] : [Number(this.recoverd.holder.lock.key)]),
       endHelper: () => this.recoverd.endHolder(),

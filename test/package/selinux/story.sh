@@ -103,10 +103,13 @@ check 'the node fences itself without etcd' within 120 says 'Banning this node f
 check 'the session is killed' within 60 has_no_session
 systemctl start etcd
 check 'and comes back with it' within 120 is_ok
+systemctl restart story-smbd
+check 'another session runs' within 60 has_session
 ip address add 192.0.2.7/32 dev lo
 ctdbd=$(ctdb getpid)
 kill -STOP "$ctdbd"
 check 'the address of a hung ctdbd is removed' within 120 has_no_address
+check 'its session is killed' within 60 has_no_session
 kill -CONT "$ctdbd"
 check 'and the node comes back' within 120 is_ok
 check 'the fence has not failed' has_not_failed
