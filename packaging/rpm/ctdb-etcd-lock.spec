@@ -41,7 +41,8 @@ Recommends:     (%{name}-selinux = %{version}-%{release} if selinux-policy-%{sel
 %description
 ctdb_etcd_lock is a CTDB mutex helper that keeps the cluster lock in etcd, to
 prevent split brain. It gives the lock up before its lease can expire, and
-keeps it when an etcd member fails.
+keeps it when an etcd member fails. When nodes lose each other, it fences one
+side: it kills smbd's sessions there, and bans the node.
 
 It replaces Samba's Python helper of the same name, which needs etcd's v2 API,
 and reads the same configuration file. It is one self-contained binary.
@@ -56,7 +57,7 @@ Requires(postun): policycoreutils, policycoreutils-python-utils
 
 %description selinux
 Lets CTDB's mutex helper for etcd, which runs in the domain of ctdbd, connect
-to etcd, and nothing more.
+to etcd, and lets its fence kill smbd's sessions and remove public addresses.
 
 %prep
 %{!?staged:%setup -q}

@@ -78,7 +78,7 @@ export function* checkKeepalive(facts: Facts): Findings {
   const { KeepaliveInterval, KeepaliveLimit } = PROFILES.fast.tunables;
   yield warning(
     'ctdb-keepalive',
-    `with ${settings.keepalive}, a network fault of 2 s can give a file two writers and lose data, with any cluster lock`,
+    `with ${settings.keepalive}, CTDB gives a node up too soon for a fence, so a network fault of 2 s can lose writes`,
     `set at least KeepaliveInterval=${KeepaliveInterval} and KeepaliveLimit=${KeepaliveLimit} in ctdb.tunables`,
   );
 }
