@@ -10,6 +10,12 @@ const limitOn = (time) => ({
   message: 'State a limit in real time with assertWithin, in a test with "[real time]" in its name.',
 });
 
+// node:test filters a test by its own name before it has seen its subtests.
+const TIMED_SUBTEST = {
+  selector: `CallExpression[callee.property.name='test'] > :first-child:matches([value=/\\[real time]/], :has(TemplateElement[value.raw=/\\[real time]/]))`,
+  message: 'This subtest would run in neither lane: put "[real time]" into the name of its test.',
+};
+
 export default tseslint.config(
   { ignores: ['dist/', 'node_modules/', '.cache/'] },
   js.configs.recommended,
@@ -33,9 +39,12 @@ export default tseslint.config(
     languageOptions: { parser: tseslint.parser, globals: globals.node },
   },
   // The lanes of `npm test`: see test/support/real-time.ts. Most times in unit tests come from a fake clock.
-  { files: ['test/unit/**/*.ts'], rules: { 'no-restricted-syntax': ['error', limitOn(CLOCK)] } },
+  {
+    files: ['test/unit/**/*.ts'],
+    rules: { 'no-restricted-syntax': ['error', limitOn(CLOCK), TIMED_SUBTEST] },
+  },
   {
     files: ['test/{integration,conformance}/**/*.ts'],
-    rules: { 'no-restricted-syntax': ['error', limitOn(TIME)] },
+    rules: { 'no-restricted-syntax': ['error', limitOn(TIME), TIMED_SUBTEST] },
   },
 );
