@@ -6,9 +6,11 @@ import { clientUrl, type Cluster, membersOf } from '../bundle/cluster.ts';
 import { readCluster } from '../bundle/format.ts';
 import { onPath } from '../bundle/system.ts';
 import { ConfigFile } from '../config/file.ts';
+import { parseLine } from '../config/line.ts';
 import { ctdbFile } from '../ctdb/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
 import { FILES } from '../setup/layout.ts';
+import { readIfPresent } from '../setup/plan.ts';
 import type { CommandContext } from './context.ts';
 
 /**
@@ -19,6 +21,13 @@ export async function joinedCluster(): Promise<Cluster | undefined> {
   return existsSync(FILES.installed) ? readCluster(FILES.installed) : undefined;
 }
 
+/** The package installs a sample that has only comments. A file that cannot be read is left to the loader, which says why. */
+const isConfigured = (path: string): Promise<boolean> =>
+  readIfPresent(path).then(
+    (bytes) => (bytes?.toString().split(/[\r\n]/) ?? []).some((line) => parseLine(line) !== undefined),
+    () => true,
+  );
+
 /**
  * On a machine that has joined as `etcd-only`, lets a command look at the lock as a CTDB node of that cluster would.
  * @param configFile the one that the command line names
@@ -28,8 +37,8 @@ export async function withMemberOnly(
   context: CommandContext,
   configFile: string | undefined,
 ): Promise<CommandContext> {
-  if (configFile !== undefined || !existsSync(FILES.settings) || existsSync(ctdbFile(context.env, 'etcd')))
-    return context;
+  if (configFile !== undefined || !existsSync(FILES.settings)) return context;
+  if (await isConfigured(ctdbFile(context.env, 'etcd'))) return context;
   const cluster = await joinedCluster();
   const settings = await onPath(FILES.settings, () => readFile(FILES.settings, 'utf8'));
   const node = cluster?.nodes.find(({ name }) => name === /^ETCD_NAME=(.*)/m.exec(settings)?.[1]);

@@ -1,6 +1,8 @@
 // `check` and `status` on machines that `join` has set up, with a real member.
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { before, describe, test } from 'node:test';
+import { sampleConfig } from '../../packaging/release/sample-config.ts';
 import { runAdmin } from '../support/admin-command.ts';
 import { makeSandbox } from '../support/join-sandbox.ts';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -9,11 +11,13 @@ import { waitFor } from '../support/wait.ts';
 
 let directory;
 
-/** A machine that has joined as the first of these nodes. Only its own address leads anywhere. */
+/** A machine with the package's sample that has joined as the first of these nodes. Only its own address leads anywhere. */
 async function joined(name, ...nodes) {
   const init = ['init', '--name', 'FILES', '--out', `${directory}/${name}`, ...nodes];
   assert.equal((await runAdmin(init, { PATH: process.env.PATH })).status, 0);
   const node = await makeSandbox('10.0.0.1');
+  writeFileSync(`${directory}/sample`, sampleConfig());
+  await node.run(`install -m 640 ${directory}/sample /etc/ctdb/etcd`);
   await node.run(`ctdb_etcd_lock join ${directory}/${name}/${name}.bundle`);
   return node;
 }
@@ -44,6 +48,11 @@ describe('after join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     const expired = await complaints(node, "faketime --exclude-monotonic '6 years'");
     assert.deepEqual(labels(expired), ['problem tls-ended', 'problem tls-expired']);
     for (const { remedy } of expired) assert.match(remedy, / init .* join /);
+
+    await node.run('echo lock_ttl = soon >>/etc/ctdb/etcd');
+    assert.match((await node.try('ctdb_etcd_lock check')).stdout, /lock_ttl is "soon"/);
+    await node.run('rm /etc/ctdb/etcd');
+    assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
 
     await node.run('echo damaged >/etc/ctdb-etcd/cluster.json');
     assert.deepEqual(labels(await complaints(node)), ['problem setup-damaged']);
