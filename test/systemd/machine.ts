@@ -82,7 +82,9 @@ export class Machine {
   async try(script) {
     const args = ['--all', '--target', String(this.#initPid), 'bash', '-ec', `cd /root\n${script}`];
     const env = { PATH: '/usr/local/bin:/usr/sbin:/usr/bin', DEBIAN_FRONTEND: 'noninteractive' };
-    const { status, stdout, stderr } = await run('nsenter', args, { env, limitMs: PATIENCE.withinMs });
+    // When `ctdb` runs out of time, it sends SIGTERM to its whole process group.
+    const options = { env, limitMs: PATIENCE.withinMs, detached: true };
+    const { status, stdout, stderr } = await run('nsenter', args, options);
     return { status, output: stdout + stderr };
   }
 
