@@ -1,5 +1,5 @@
 /** How `init`, `join` and `leave` change the machine. Every failure is a `SetupError`. */
-import { existsSync } from 'node:fs';
+import { constants, existsSync } from 'node:fs';
 import { chmod, mkdir, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { RunCommand } from '../base/command.ts';
@@ -57,12 +57,12 @@ export function removeFile(path: string): Promise<void> {
   });
 }
 
-export interface WriteOptions {
-  readonly mode: number;
-  /** Gets the new file while it is still empty, and has another name. */
-  readonly prepare?: (temporary: string) => Promise<unknown>;
-  readonly owner?: { readonly uid: number; readonly gid: number };
-}
+export type WriteOptions =
+  | { readonly mode: number; readonly owner?: { readonly uid: number; readonly gid: number } }
+  /** Makes the new file, empty and under another name, with the rights that it is to have. */
+  | { readonly create: (temporary: string) => Promise<unknown> };
+
+const WRITE_EXISTING = constants.O_WRONLY | constants.O_NOFOLLOW;
 
 /** Writes a file so that a crash leaves either the old content or the new. */
 export function writeAtomically(
@@ -74,16 +74,17 @@ export function writeAtomically(
   const temporary = join(dirname(path), `.${basename(path)}.new`);
   return onPath(path, async () => {
     await rm(temporary, { force: true });
-    const file = await open(temporary, 'wx', 0o600);
     try {
-      if (options.owner !== undefined) await file.chown(options.owner.uid, options.owner.gid);
-      await file.chmod(options.mode);
-      await options.prepare?.(temporary);
+      if ('create' in options) await options.create(temporary);
+      await using file = await open(temporary, 'create' in options ? WRITE_EXISTING : 'wx', 0o600);
+      if ('mode' in options) {
+        if (options.owner !== undefined) await file.chown(options.owner.uid, options.owner.gid);
+        await file.chmod(options.mode);
+      }
       await file.writeFile(content);
       await file.sync();
       await rename(temporary, path);
     } finally {
-      await file.close();
       await rm(temporary, { force: true });
     }
     await syncDirectory(dirname(path));

@@ -144,9 +144,11 @@ export class Plan {
     const backup = `${path}.~${(backupNumbersOf(path)[0] ?? 0) + 1}~`;
     // Node.js has no call for ACLs. Without its ACL, a file would give its group the rights of the ACL's mask.
     const likeOld = {
-      mode: 0o600,
-      prepare: (temporary: string) =>
-        mustRun(this.#run, 'cp', '--attributes-only', '--preserve=all', path, temporary),
+      create: async (temporary: string): Promise<void> => {
+        // install(1) drops the ACL that the directory passes on. The cp of coreutils 9.7 keeps it if the old file has none.
+        await mustRun(this.#run, 'install', '--mode=600', '/dev/null', temporary);
+        await mustRun(this.#run, 'cp', '--attributes-only', '--preserve=all', path, temporary);
+      },
     };
 
     const write = async (): Promise<void> => {
