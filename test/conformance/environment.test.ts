@@ -145,8 +145,7 @@ void describe('whatever CTDB’s environment is', () => {
 
   test('an empty environment, with -c: nothing else is needed', async () => {
     await using bench = await LockBench.make(cluster);
-    const holder = await bench.parent.run({ args: ['-c', bench.configFile], env: {} });
-    assert.equal(await holder.answer(), '0', holder.stderr);
+    const holder = await bench.hold({ args: ['-c', bench.configFile], environment: {} });
     assert.equal((await holder.release()).status, 0);
     assert.equal(holder.stderr, '');
   });
@@ -175,8 +174,7 @@ void describe('whatever CTDB’s environment is', () => {
       [],
     );
 
-    const holder = await bench.parent.run({ root, program: INSTALLED, env: {} });
-    assert.equal(await holder.answer(), '0', holder.stderr);
+    const holder = await bench.hold({ root, program: INSTALLED, environment: {} });
     await bench.renewed();
     assert.equal((await holder.release()).status, 0);
     // There is no /proc.

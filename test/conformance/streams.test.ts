@@ -150,8 +150,7 @@ void describe('stdout and stderr', () => {
     const holder = await bench.hold({ args: ['-vvv'], stderr: 'full' });
     const lease = (await bench.key())?.leaseHex ?? '';
     for (let renewals = 0; renewals < 3; renewals += 1) await bench.renewed(lease);
-    const contender = await bench.run({ args: ['-vvv'], stderr: 'full', autoTerm: false });
-    assert.equal(await contender.answer(), '1');
+    const contender = await bench.contend({ args: ['-vvv'], stderr: 'full', autoTerm: false });
     assert.equal((await contender.exited()).status, 1);
     const exit = await holder.release();
     assert.equal(exit.status, 0);

@@ -47,9 +47,9 @@ export class HelperBase {
     await writeFile(this.configFile, lines.join(''), { mode: 0o600 });
   }
 
-  /** Forks and executes one helper as CTDB does. */
-  run(options = {}) {
-    return this.parent.run({ ...options, env: { ...this.environment, ...options.env } });
+  /** Forks and executes one helper as CTDB does. `env` adds to `environment`. */
+  run({ environment = this.environment, env, ...options } = {}) {
+    return this.parent.run({ ...options, env: { ...environment, ...env } });
   }
 
   /** Runs a helper until `isWanted`, again only where the machine had too much else to do for it. */
