@@ -8,6 +8,7 @@ import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { HelperBase } from '../support/helper-base.ts';
+import { isStarved, STARVED_TRIES } from '../support/mutex-parent.ts';
 import { HOSTILITIES, HostileEndpoint } from '../support/hostile.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -110,7 +111,7 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
     });
 
     test(`${hostility.kind}: 3, in time, in one line, in little memory [real time]`, async (t) => {
-      for (let seed = 1; seed <= ROUNDS; seed += 1) {
+      for (let seed = 1, starved = 0; seed <= ROUNDS;) {
         await using endpoint = await HostileEndpoint.start(hostility, seed, tls);
         await using base = await HelperBase.make(settingsOf(hostility, endpoint.endpoint));
         const helper = await base.run({ autoTerm: false });
@@ -127,9 +128,12 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
         assert.ok(kB < 2 * normal, `twice the normal peak of ${normal} kB: ${facts}`);
         const [line = '', ...more] = helper.stderrLines;
         assert.deepEqual(more, []);
+        // A helper that had no processor rightly blames the load, which says nothing of the endpoint.
+        if (isStarved(helper) && line.endsWith('[take-timeout]') && (starved += 1) < STARVED_TRIES) continue;
         assert.ok(line.includes(endpoint.endpoint), facts);
         assert.doesNotMatch(line, /\p{C}/u);
         assert.ok(endpoint.met() > 0);
+        [seed, starved] = [seed + 1, 0];
       }
     });
   }

@@ -1,11 +1,10 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ctdbEnvironment, isStarved, MutexParent } from './mutex-parent.ts';
+import { ctdbEnvironment, isStarved, MutexParent, STARVED_TRIES } from './mutex-parent.ts';
 import { removeTemporaryDirectory, temporaryDirectory } from './processes.ts';
 import { needRealTime } from './real-time.ts';
 
 const DEFAULT_TTL_S = 9;
-const STARVED_TRIES = 5;
 
 /**
  * A `CTDB_BASE` with a config file for whatever the tests put behind the endpoints, and a parent that runs helpers.

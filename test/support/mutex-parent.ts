@@ -33,6 +33,9 @@ export function ctdbEnvironment(ctdbBase) {
 // A quarter of the time in which an answer is promised; a take needs less than a tenth of it.
 const STARVED_MS = 1_000;
 
+/** How often a test runs a helper that is starved, before it fails. */
+export const STARVED_TRIES = 5;
+
 /** The machine had too much else to do for this helper's answer to say anything about the helper. */
 export function isStarved({ waitedMs }) {
   return waitedMs > STARVED_MS;
