@@ -32,7 +32,7 @@ const BECAUSE: Record<Cause, string> = {
 // The tunables of a ctdbd that has never answered are unknown. This is the keepalive of the fast profile.
 const ASSUMED_LIMITS = limitsOf(6_000);
 
-/** Before its first recovery a node has served nothing. */
+/** Before its first recovery a node has served nothing. A ctdbd that hangs may have had it since its last answer. */
 const isIdle = ({ runState, isRecovered, banS }: DaemonState): boolean =>
   runState === 'starting' && !isRecovered && banS === 0;
 
@@ -71,8 +71,9 @@ export class Fence implements DaemonListener {
     if (this.#stop.isUnfinished || nowMs - this.#askedAtMs >= PING_MS - STEP_MS / 2) this.#ask();
     if (state?.nodes.length !== 1) this.#leaderCare.step(silentMs, limits);
 
+    const isCalm = silentMs < QUIET_MS && observer.quietNodes(nowMs).length === 0;
     if (state === undefined) this.#follow(silentMs >= limits.patienceMs ? 'fence-ctdbd' : 'serve');
-    else if (isIdle(state) || (silentMs < QUIET_MS && observer.quietNodes(nowMs).length === 0)) {
+    else if (isCalm || (isIdle(state) && silentMs < limits.patienceMs)) {
       this.close();
       this.#follow('serve');
     } else {

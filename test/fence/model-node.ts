@@ -23,6 +23,7 @@ export class ModelNode {
   /** Clients have files open here, and write to them. */
   hasSessions = true;
   hasAddresses = true;
+  #awaitsAddresses = false;
   /** That of its last recovery; undefined after a start or a ban. */
   generation = 0;
   vnnMap;
@@ -176,7 +177,8 @@ export class ModelNode {
   }
 
   recover(generation, vnnMap) {
-    Object.assign(this, { generation, vnnMap, isRecovering: false, hasAddresses: true });
+    Object.assign(this, { generation, vnnMap, isRecovering: false });
+    this.#awaitsAddresses = true;
     this.runningAtMs = Math.min(this.runningAtMs, this.#world.nowMs + STARTUP_MS);
   }
 
@@ -246,6 +248,9 @@ export class ModelNode {
       this.ban = undefined;
     }
     this.recoverd.tick();
+    // A node that is still starting gets no address (samba, `ctdb_vnn_available` in ctdb/server/ctdb_takeover.c).
+    if (this.#awaitsAddresses && this.generation !== undefined && nowMs >= this.runningAtMs)
+      [this.hasAddresses, this.#awaitsAddresses] = [true, false];
     // Clients come back at once, also to the node's own address, and can open files until the databases are frozen.
     if ((this.generation !== undefined || nowMs < this.#freezesAtMs) && nowMs >= this.runningAtMs)
       this.hasSessions = true;

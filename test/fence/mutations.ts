@@ -81,6 +81,11 @@ export const MUTATIONS = [
   lockWatch('a holder is idle after one refresh', 'record.refreshMs + RENEWAL_SHOWS_MS', 'record.refreshMs'),
   timing('there is no margin', 'patienceMs: provenMs - marginMs', 'patienceMs: deadMs'),
   timing('the patience is half the keepalive', 'patienceMs: provenMs - marginMs', 'patienceMs: deadMs / 3'),
+  fence(
+    'a node that hangs is taken to be still starting',
+    '(isIdle(state) && silentMs < limits.patienceMs)',
+    'isIdle(state)',
+  ),
   fence('notes are not passed on', 'note.for.includes(pnn) && !isDisconnected', 'false'),
   fence(
     'a stopped node says that it serves',

@@ -106,10 +106,13 @@ const SINGLE_FAULTS = {
       model.run(model.random.between(0, 12_000));
     }
   },
-  'a node crashes, and the raft leader changes soon after': (model, node) => {
+  'a node crashes, and the raft leader changes soon after, once or twice': (model, node) => {
     model.kill(node, true);
-    model.run(model.random.between(1_000, 4_000));
-    model.etcd.failUntil(model.nowMs + model.random.between(1_000, 2_000));
+    for (let left = model.random.integer(1, 2); left > 0; left -= 1) {
+      model.run(model.random.between(1_000, 4_000));
+      model.etcd.failUntil(model.nowMs + model.random.between(1_000, 2_000));
+      model.run(2_000, () => model.etcd.hasQuorum);
+    }
   },
   'a node loses power, and the holder is killed': (model, node) => {
     const leader = model.nodes.find(({ recoverd }) => recoverd.holder !== undefined);
@@ -155,6 +158,16 @@ const SINGLE_FAULTS = {
   },
   'a ctdbd hangs': (model, node) => {
     node.isHung = true;
+    return [node.pnn];
+  },
+  'a ctdbd hangs at the end of its first recovery': (model, node) => {
+    model.kill(node, true);
+    settle(model);
+    node.boot();
+    model.run(BACK_MS, () => node.generation !== undefined);
+    node.isHung = true;
+    model.run(2 * model.deadMs);
+    node.isHung = false;
     return [node.pnn];
   },
   'a node loses its network': (model, node) => {
