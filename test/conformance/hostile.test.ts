@@ -19,6 +19,10 @@ const ROUNDS = Number(process.env['HOSTILE_ROUNDS'] ?? '1');
 
 const LOOK_EVERY_MS = 10;
 
+// As much again as a normal peak. Not a ratio: the peak counts mapped pages of the binary, which vary by 15 MB with the
+// state of the page cache.
+const MOST_GROWTH_KB = 72_000;
+
 /** Follows the peak of a process's memory, VmHWM in kB, until it is gone. */
 function peakOf(helper) {
   let peak = 0;
@@ -106,7 +110,7 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
       const peak = peakOf(helper);
       assert.equal((await helper.release()).status, 0);
       assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
-      assert.ok(peak() < 2 * normal);
+      assert.ok(peak() < normal + MOST_GROWTH_KB, `${peak()} kB, normally ${normal} kB`);
       assert.ok(endpoint.met() > 0);
     });
 
@@ -125,7 +129,7 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
         assert.equal(answer, '3', facts);
         assert.deepEqual([helper.bytes, exit.status], ['3', 3], facts);
         assertWithin(ANSWER_MS, tookMs, facts);
-        assert.ok(kB < 2 * normal, `twice the normal peak of ${normal} kB: ${facts}`);
+        assert.ok(kB < normal + MOST_GROWTH_KB, `normally ${normal} kB: ${facts}`);
         const [line = '', ...more] = helper.stderrLines;
         assert.deepEqual(more, []);
         // A helper that had no processor rightly blames the load, which says nothing of the endpoint.
