@@ -42,7 +42,8 @@ function peakOf(helper) {
   };
 }
 
-void describe('a hostile endpoint', { concurrency: 4 }, () => {
+// A flood keeps a processor busy, so more at a time would starve each other.
+void describe('a hostile endpoint', { concurrency: 2 }, () => {
   let cluster;
   let caFile;
   let tls;
@@ -133,7 +134,8 @@ void describe('a hostile endpoint', { concurrency: 4 }, () => {
         const [line = '', ...more] = helper.stderrLines;
         assert.deepEqual(more, []);
         // A helper that had no processor rightly blames the load, which says nothing of the endpoint.
-        if (isStarved(helper) && line.endsWith('[take-timeout]') && (starved += 1) < STARVED_TRIES) continue;
+        const blamesLoad = /\[take-(timeout|late)]$/.test(line);
+        if (isStarved(helper) && blamesLoad && (starved += 1) < STARVED_TRIES) continue;
         assert.ok(line.includes(endpoint.endpoint), facts);
         assert.doesNotMatch(line, /\p{C}/u);
         assert.ok(endpoint.met() > 0);
