@@ -44,7 +44,8 @@ export class ModelRecoverd {
     if (!this.mayLead || node.ban !== undefined) return;
     // An assumption of docs/safety.md: a ctdbd that starts never had the connection that a silent node relies on.
     const isMissed = (other) => other.hasSessions && !node.peers[other.pnn].isConnected;
-    if (nowMs - node.bootedAtMs < deadMs && nodes.some(isMissed)) return;
+    const isStarting = node.runningAtMs === Infinity || nowMs - node.bootedAtMs < deadMs;
+    if (isStarting && nodes.some(isMissed)) return;
     if (this.holder === undefined && node.reachesEtcd && etcd.hasQuorum) {
       const lock = etcd.take(`10.0.0.${node.pnn + 1}`, nowMs);
       this.holder = lock && { lock, renewedAtMs: nowMs };

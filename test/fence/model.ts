@@ -122,7 +122,8 @@ export class Model {
       one.generation !== undefined && !one.vnnMap.includes(other.pnn) && other.ban === undefined;
     if (other.hasSessions && (isGivenUp || isLeftOut))
       this.fail(`node ${one.pnn} has given node ${other.pnn} up, and both serve files`);
-    if (isGivenUp && other.isHung && other.hasAddresses)
+    // Addresses move only after a recovery without their node.
+    if (isGivenUp && !one.vnnMap.includes(other.pnn) && other.isHung && other.hasAddresses)
       this.fail(`hung node ${other.pnn} keeps its addresses`);
   }
 }
