@@ -62,6 +62,11 @@ export class HelperBase {
     }
   }
 
+  /** Runs a helper and waits for its answer, whichever that is. */
+  ask() {
+    return this.#answered({}, (helper) => helper.bytes !== '3' || !isStarved(helper));
+  }
+
   /** Runs a helper that has to answer `0`. */
   async hold(options = {}) {
     if (this.#ttlS < DEFAULT_TTL_S) needRealTime(`A lease of only ${this.#ttlS} s`);

@@ -13,9 +13,9 @@ export class Story {
   }
 
   /** `do_lock_take`: starts a helper and does not wait. */
-  async take() {
+  async take(started = this.#bench.run()) {
     const { transcript } = this;
-    const helper = await this.#bench.run();
+    const helper = await started;
     let state = 'asking';
     return {
       helper,
@@ -49,7 +49,7 @@ export class Story {
 
   /** `do_lock`: starts a helper and waits for its answer. */
   async lock() {
-    const attempt = await this.take();
+    const attempt = await this.take(this.#bench.ask());
     await attempt.answered();
     return attempt;
   }
