@@ -161,7 +161,13 @@ export class Fence implements DaemonListener {
       cause,
       `Fencing this node, which stops serving files: it cannot reach ${nodes}, and ${BECAUSE[cause]}; it comes back by itself`,
     );
-    if (this.#observer.state?.mayBan === false)
+    const { state } = this.#observer;
+    if (state === undefined)
+      log.error(
+        'fence-failed',
+        'Cannot remove the public addresses: ctdbd has never told this fence of them; if it stays silent, power this node off',
+      );
+    else if (!state.mayBan)
       log.error(
         'fence-failed',
         'Cannot ban this node, so only its sessions are killed: EnableBans is 0; stop CTDB here, and set EnableBans=1',

@@ -15,7 +15,7 @@ const STATE = {
   publicAddresses: ['192.0.2.1'],
 };
 
-/** What a fence does to its node in the first 5 s, as `[millisecond, action]`. ctdbd answers at the given times only. */
+/** What a fence does and logs in the first 5 s, as `[millisecond, action]`. ctdbd answers at the given times only. */
 function actionsOf(answersAtMs) {
   let nowMs = 0;
   const [actions, owed, reads] = [[], [], []];
@@ -23,7 +23,7 @@ function actionsOf(answersAtMs) {
   const note = (action) => () => actions.push([nowMs, action]);
   const fence = new Fence({
     now: () => nowMs,
-    log: { error: ignore, detail: ignore },
+    log: { error: (id) => actions.push([nowMs, id]), detail: ignore },
     daemon: { readState: (on) => owed.push(on), ping: (_, on) => owed.push(on), ban: ignore, send: ignore },
     machine: {
       suspendSessions: note('suspend'),
@@ -46,14 +46,19 @@ test('the sessions of a hung ctdbd stop at once, and are killed when its address
   assert.deepEqual(actionsOf([0]), [
     [4_500, 'suspend'],
     [4_500, 'remove'],
+    [4_500, 'fence-ctdbd'],
     [4_750, 'kill'],
   ]);
 });
 
 test('no session stays suspended when ctdbd wakes before that step', () => {
-  assert.deepEqual(actionsOf([0, 4_500]).at(2), [4_500, 'kill']);
+  assert.deepEqual(actionsOf([0, 4_500]).at(3), [4_500, 'kill']);
 });
 
-test('the sessions of a ctdbd that has never answered are killed at once: its addresses are unknown', () => {
-  assert.deepEqual(actionsOf([]), [[4_000, 'kill']]);
+test('the sessions of a ctdbd that has never answered are killed at once, and the log says that its addresses stay', () => {
+  assert.deepEqual(actionsOf([]), [
+    [4_000, 'kill'],
+    [4_000, 'fence-ctdbd'],
+    [4_000, 'fence-failed'],
+  ]);
 });
