@@ -40,8 +40,10 @@ if [ "${LANE-}" != parallel ] && [ ${#timed[@]} -gt 0 ]; then
   run_lane real-time --test-concurrency=1 --test-name-pattern="$mark" "${timed[@]}"
 fi
 if [ "${LANE-}" != real-time ]; then
-  # Most of them wait for etcd or for a lease, so two cores are enough for four.
-  run_lane parallel --test-concurrency=4 --test-skip-pattern="$mark" "${files[@]}"
+  # A file runs several scenes at once, and keeps a processor busy. With more files, helpers and members wait for a
+  # processor for longer than the 4 s in which a helper has to answer.
+  processors=$(nproc)
+  run_lane parallel --test-concurrency=$((processors < 4 ? processors : 4)) --test-skip-pattern="$mark" "${files[@]}"
 fi
 if skipped=$(grep -rhE '^ *(not )?ok .* # (SKIP|TODO)' "$records"); then
   printf '\nNot run:\n'
