@@ -44,12 +44,13 @@ case $what in
         *) break ;;
       esac
     done
-    if [ $# -eq 0 ]; then set -- test/ctdb/*.test.ts; fi
+    # The longest files come first, so that none of them is left to run alone at the end.
+    if [ $# -eq 0 ]; then set -- test/ctdb/{behaviour,releases,lock-string,etcd,*}.test.ts; fi
     roots=(bullseye bookworm trixie forky)
     if [ "${CTDB_TESTS-}" != short ]; then roots=(bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}); fi
     test/ctdb/setup.sh ${CTDB_SETUP_ARGS-} "${roots[@]}"
     export -f apart run_file
-    printf '%s\0' "$@" | xargs -0 -n 1 -P "$jobs" bash -c 'run_file "$1"' bash
+    printf '%s\n' "$@" | awk '!seen[$0]++' | xargs -d '\n' -n 1 -P "$jobs" bash -c 'run_file "$1"' bash
     ;;
   bench | soak | cost)
     test/ctdb/setup.sh ${CTDB_SETUP_ARGS-} bookworm
