@@ -23,7 +23,7 @@ export async function readNode({ config }: Lock, run: RunCommand): Promise<NodeV
 const NODE_STATES: Readonly<Record<NodeState, string>> = {
   serving: 'not fenced',
   fenced: 'fenced: serves no files until a leader recovers it',
-  banned: "banned, by the fence or by CTDB: serves no files; CTDB's log says why",
+  banned: "banned, by the fence, by CTDB or by ctdb ban; CTDB's log says why",
   stopped: 'not fenced, but stopped until ctdb continue',
   starting: 'not fenced, but waiting for its first recovery',
 };

@@ -54,7 +54,7 @@ function leaderLine(leader: CtdbLeader, view: LockView, { out }: CommandContext)
   const doesAgree = agrees(leader, view);
   if (doesAgree === undefined) return `${said}; the holder's node number is not known`;
   if (doesAgree) return `${said}, which agrees`;
-  const differs = `${said}, which does not agree; this is normal for some seconds during an election, run status again`;
+  const differs = `${said}, which does not agree; this is normal for some seconds during an election; if it lasts, run check`;
   return paint(out, 'yellow', differs);
 }
 

@@ -22,7 +22,7 @@ export function* checkNodes({ config, ctdb }: Facts): Findings {
     down + (isMissed && isFenced ? ': the next outage of etcd stops the other nodes' : ''),
     isMissed
       ? 'start CTDB there, or retire a node that is gone for good'
-      : "see CTDB's log there; ctdb unban or ctdb continue brings the node back",
+      : "see CTDB's log there; a fenced node comes back by itself, any other with ctdb unban or ctdb continue",
   );
 }
 
