@@ -6,29 +6,10 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { LocalHost, ProcessIdentity } from '../lock/local-host.ts';
+import { parseStat, type ProcessStat } from './process-table.ts';
 import { BOOT_ID_FILE } from './procfs.ts';
 
-/** The fields of /proc/PID/stat that tell a living process from a dead one. */
-interface ProcessStat {
-  readonly isZombie: boolean;
-  /** The main thread has entered do_exit(): PF_EXITING of the kernel (include/linux/sched.h). */
-  readonly isExiting: boolean;
-  readonly threads: number;
-  readonly startTicks: number;
-}
-
-/** Reads /proc/PID/stat (proc(5)). The command name in it may contain any character, up to the last parenthesis. */
-function parseStat(text: string): ProcessStat | undefined {
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  const [flags = NaN, threads = NaN, startTicks = NaN] = [6, 17, 19].map((nth) => Number(fields[nth]));
-  if (![flags, threads, startTicks].every(Number.isInteger)) return undefined;
-  return {
-    isZombie: fields[0] === 'Z' || fields[0] === 'X',
-    isExiting: (flags & 0x4) !== 0,
-    threads,
-    startTicks,
-  };
-}
+const isZombie = ({ state }: ProcessStat): boolean => state === 'Z' || state === 'X';
 
 /** The part of Node's `process` that is used. */
 interface RuntimeProcess {
@@ -93,12 +74,12 @@ export function makeLinuxHost(
       if (stat === undefined) return false;
       if (stat.startTicks !== other.startTicks) return true;
       // A zombie that is the last thread of its process has closed all its files.
-      return stat.isZombie && stat.threads <= 1;
+      return isZombie(stat) && stat.threads <= 1;
     },
     isEnding(other) {
       const stat = isNeighbor(other) ? statOf(other.pid) : undefined;
       if (stat?.startTicks !== other.startTicks) return false;
-      return stat.isZombie ? stat.threads > 1 : stat.isExiting;
+      return isZombie(stat) ? stat.threads > 1 : stat.isExiting;
     },
   };
 }

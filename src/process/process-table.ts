@@ -11,21 +11,38 @@ export interface ProcessEntry {
   readonly state: string;
 }
 
+/** The fields of /proc/PID/stat that this program uses. */
+export interface ProcessStat extends ProcessEntry {
+  /** The main thread has entered do_exit(): PF_EXITING of the kernel (include/linux/sched.h). */
+  readonly isExiting: boolean;
+  readonly threads: number;
+  /** Clock ticks since boot. */
+  readonly startTicks: number;
+}
+
+/** Undefined for a text that is not that of proc_pid_stat(5). */
+export function parseStat(text: string): ProcessStat | undefined {
+  // The name may contain any character, up to the last parenthesis.
+  const [, pid, name, state, rest = ''] = /^(\d+) \((.*)\) (\S) (.*)/s.exec(text) ?? [];
+  const fields = rest.split(' ');
+  // The manual page counts from 1, and the state is the third field.
+  const field = (nth: number): number => Number(fields[nth - 4]);
+  const [parentPid, flags, threads, startTicks] = [field(4), field(9), field(20), field(22)];
+  if (name === undefined || state === undefined || !Number.isInteger(startTicks)) return undefined;
+  return { pid: Number(pid), parentPid, name, state, isExiting: (flags & 0x4) !== 0, threads, startTicks };
+}
+
 /**
  * Undefined when there is no such process. Never throws.
  * @param onHidden called when the look fails for another reason, such as SELinux or `hidepid`
  */
-export function readProcess(pid: number | 'self', onHidden?: () => unknown): ProcessEntry | undefined {
-  let stat = '';
+export function readProcess(pid: number | 'self', onHidden?: () => unknown): ProcessStat | undefined {
   try {
-    stat = unlessGone(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? '';
+    return parseStat(unlessGone(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? '');
   } catch {
     onHidden?.();
+    return undefined;
   }
-  // The name may contain any character, up to the last parenthesis.
-  const [, number, name, state, parent] = /^(\d+) \((.*)\) (\S) (\d+) /s.exec(stat) ?? [];
-  if (name === undefined || state === undefined) return undefined;
-  return { pid: Number(number), parentPid: Number(parent), name, state };
 }
 
 /** @throws when /proc cannot be listed */

@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import type { UptimeClock } from '../base/clock.ts';
 import { errorText } from '../base/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { Watchdog } from '../lock/watchdog.ts';
+import { readProcess } from './process-table.ts';
 
 /** For `watchdog = no`. */
 export const NO_WATCHDOG: Watchdog = {
@@ -218,22 +218,11 @@ export function spawnWatchdog(
   return {
     write: (line) => pipes[0]?.write(line),
     wake: () => pipes[1]?.write('\n'),
-    isStopped: () => child.pid !== undefined && isStopped(child.pid),
+    // Not state t: under strace a process is in that for a moment with each call.
+    isStopped: () => child.pid !== undefined && readProcess(child.pid)?.state === 'T',
     end: () => {
       sayEnd();
       for (const pipe of pipes) pipe?.destroy();
     },
   };
-}
-
-/**
- * True in state T (stopped by a signal) of /proc/PID/stat, proc(5). Under strace a process is in state t for a moment
- * with each call.
- */
-function isStopped(pid: number): boolean {
-  try {
-    return /\) T /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
-  } catch {
-    return false;
-  }
 }
