@@ -1,6 +1,6 @@
 /**
- * The folder `ctdb` has all that this program knows of its caller. It talks to CTDB only through the programs that CTDB
- * ships, and every call has a timeout. It decides nothing about who holds the lock. This file runs `ctdb`.
+ * The folder `ctdb` has all that this program knows of CTDB: its files, its tools, and ctdbd's socket (`control.ts`). It
+ * decides nothing about who holds the lock. This file runs the tool `ctdb`, always with a timeout.
  */
 import type { CommandOutcome, RunCommand } from '../base/command.ts';
 
