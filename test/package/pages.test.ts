@@ -1,4 +1,4 @@
-// docs/etcd.md and docs/install.md, done as they say: etcd, a cluster of CTDB from a lock file to the package and back,
+// The manual, done as it says: etcd, a cluster of CTDB from a lock file to the package and back,
 // from the helper in Python to the package, a member replaced, members restarted, a backup restored, a database that is full. There are no real
 // machines: `systemctl` starts and stops CTDB itself, and onnode goes to the nodes without ssh.
 import assert from 'node:assert/strict';
