@@ -1,4 +1,5 @@
-import type { NodeStatus } from '../ctdb/nodes.ts';
+import type { KnownNode, NodeStatus } from '../ctdb/nodes.ts';
+import { nodeName } from './node-name.ts';
 
 /** Why a node takes no part in the cluster; undefined when it does. */
 export function downStateOf(node: NodeStatus): 'disconnected' | 'banned' | 'stopped' | undefined {
@@ -7,12 +8,12 @@ export function downStateOf(node: NodeStatus): 'disconnected' | 'banned' | 'stop
   return node.isStopped ? 'stopped' : undefined;
 }
 
-/** `node 2 (10.0.0.3) is disconnected`, for each such node; empty without one. */
-export function describeNodesDown(nodes: readonly NodeStatus[]): string {
+/** `fs3 (node 2, 10.0.0.3) is disconnected`, for each such node; empty without one. */
+export function describeNodesDown(nodes: readonly NodeStatus[], known?: readonly KnownNode[]): string {
   return nodes
     .flatMap((node) => {
       const state = downStateOf(node);
-      return state === undefined ? [] : `node ${node.pnn} (${node.address}) is ${state}`;
+      return state === undefined ? [] : `${nodeName(node, known)} is ${state}`;
     })
     .join(', ');
 }

@@ -14,6 +14,13 @@ export interface CtdbNode {
   readonly address: string;
 }
 
+/** As much as is known of a node. CTDB has no names: they come from `init`, or from the host. */
+export interface KnownNode {
+  readonly name?: string | undefined;
+  readonly pnn?: number | undefined;
+  readonly address?: string | undefined;
+}
+
 /** A node as the local ctdbd sees it. */
 export interface NodeStatus extends CtdbNode {
   readonly isThisNode: boolean;

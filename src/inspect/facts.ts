@@ -4,7 +4,7 @@ import { asDiagnostic, DiagnosticError, EtcdError } from '../base/errors.ts';
 import type { ConfigChoice } from '../config/loader.ts';
 import { readCtdbConf } from '../ctdb/conf.ts';
 import { withLockString } from '../ctdb/lock-string.ts';
-import { nodeAddresses } from '../ctdb/nodes.ts';
+import { type KnownNode, nodeAddresses } from '../ctdb/nodes.ts';
 import type { AdminMember, Alarm } from '../etcd/admin.ts';
 import { isShared } from '../etcd/is-shared.ts';
 import { findV2Lock } from '../etcd/v2-lock.ts';
@@ -52,6 +52,8 @@ export interface Facts extends ConfigFacts, HolderFacts {
   sharing?: Awaited<ReturnType<typeof isShared>>;
   /** The endpoint of this machine's member, if the machine runs no CTDB. */
   ownMember?: string | undefined;
+  /** For naming nodes. */
+  knownNodes?: readonly KnownNode[];
   ctdb?: CtdbFacts;
   overriddenBase?: System['overriddenBase'];
   selinux?: SelinuxFacts | undefined;

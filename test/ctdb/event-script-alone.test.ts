@@ -13,7 +13,7 @@ import { sendSignal } from './support/node.ts';
 const SCRIPT = fileURLToPath(new URL('../../packaging/events/46.etcdlock.script', import.meta.url));
 const PROGRAM = '/shared/ctdb_etcd_lock';
 
-const OK = 'CTDB LOCK OK - held by fs1 (PNN 0), pid 2304; 3 of 3 members answer';
+const OK = 'CTDB LOCK OK - held by fs1 (node 0, 10.0.0.1), pid 2304; 3 of 3 members answer';
 const WARNING =
   'CTDB LOCK WARNING - etcd3:2379: connection refused; check that etcd runs there [net-refused]';
 const NO_RESULT = /^CTDB LOCK UNKNOWN - .*ctdb_etcd_lock check$/;

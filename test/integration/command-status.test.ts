@@ -30,7 +30,7 @@ void describe('status, on three members', () => {
     const { status, stdout, stderr } = await runAdmin(['status'], env);
     assert.equal(stderr, '');
     assert.equal(status, 0);
-    assert.match(stdout, new RegExp(`^Holder    \\S+ \\(PNN 5\\), pid ${holder.pid}$`, 'm'));
+    assert.match(stdout, new RegExp(`^Holder    \\S+ \\(node 5\\), pid ${holder.pid}$`, 'm'));
     assert.match(stdout, new RegExp(`^Lease     ${key?.leaseHex ?? ''}, [5-9] of 9 s left, renewed `, 'm'));
     assert.match(stdout, new RegExp(`^Revision  ${String(key?.createRevision)} `, 'm'));
     assert.match(stdout, /^Since +\S+Z \(\d+ s ago\)$/m);

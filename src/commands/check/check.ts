@@ -6,6 +6,7 @@ import { type Args, choiceOf } from '../../cli/table.ts';
 import { type Facts, gatherFacts, type InspectionOptions } from '../../inspect/facts.ts';
 import { type CommandContext, type CommandStatus, unlessInterrupted } from '../context.ts';
 import { withMemberOnly } from '../joined.ts';
+import { readKnownNodes } from '../node-name.ts';
 import { runChecks } from './checklist.ts';
 import { statusOf } from './finding.ts';
 import { pluginResult } from './plugin.ts';
@@ -33,9 +34,11 @@ async function gather(
   context: CommandContext,
   how: InspectionOptions,
 ): Promise<void> {
+  const naming = readKnownNodes(context.run).then((known) => (facts.knownNodes = known));
   const system = await withMemberOnly(context, options.config).catch(asDiagnostic);
   if (system instanceof DiagnosticError) Object.assign(facts, { configFailure: system });
   else await gatherFacts(facts, choiceOf(options), system, how);
+  await naming;
 }
 
 async function asReport(

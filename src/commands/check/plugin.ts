@@ -74,10 +74,10 @@ function textsOf(findings: readonly Finding[], facts: Facts): string[] {
   return texts;
 }
 
-function holderText({ view }: Facts): string {
+function holderText({ view, knownNodes }: Facts): string {
   if (view === undefined) return '';
   const [holder] = view.contenders;
-  return holder === undefined ? 'nobody holds the lock' : `held by ${describeContender(holder)}`;
+  return holder === undefined ? 'nobody holds the lock' : `held by ${describeContender(holder, knownNodes)}`;
 }
 
 /** `label=value[unit];warning;critical;lowest;highest`. The range `3:` raises an alert for values below 3. */

@@ -3,8 +3,9 @@ import type { RunCommand } from '../../base/command.ts';
 import { type Output, paint, printable, type Style } from '../../cli/output.ts';
 import { type NodeState, readNodeState } from '../../ctdb/node-state.ts';
 import { type FenceProcess, findFence } from '../../inspect/fence.ts';
-import { type NodeStatus, readNodeStatus } from '../../ctdb/nodes.ts';
+import { type KnownNode, type NodeStatus, readNodeStatus } from '../../ctdb/nodes.ts';
 import type { Lock } from '../../inspect/lock.ts';
+import { readKnownNodes } from '../node-name.ts';
 import { describeNodesDown, downStateOf } from '../nodes-down.ts';
 
 /** Where CTDB does not run, only `isFenceEnabled` is defined. */
@@ -13,11 +14,17 @@ export interface NodeView {
   readonly fence: FenceProcess | undefined;
   readonly isFenceEnabled: boolean;
   readonly nodes: readonly NodeStatus[] | undefined;
+  readonly known: readonly KnownNode[];
 }
 
 export async function readNode({ config }: Lock, run: RunCommand): Promise<NodeView> {
-  const [state, fence, nodes] = await Promise.all([readNodeState(run), findFence(run), readNodeStatus(run)]);
-  return { state, fence, isFenceEnabled: config.fence, nodes };
+  const [state, fence, nodes, known] = await Promise.all([
+    readNodeState(run),
+    findFence(run),
+    readNodeStatus(run),
+    readKnownNodes(run),
+  ]);
+  return { state, fence, isFenceEnabled: config.fence, nodes, known };
 }
 
 const NODE_STATES: Readonly<Record<NodeState, string>> = {
@@ -43,16 +50,14 @@ function fenceText(fence: FenceProcess, isEnabled: boolean): [Style, string] {
   }
 }
 
-function nodesText(nodes: NodeView['nodes']): [Style, string] {
+function nodesText({ nodes, known }: NodeView): [Style, string] {
   if (nodes === undefined) return ['yellow', 'unknown: a node is silent, or this one is cut off'];
-  const down = describeNodesDown(nodes);
+  const down = describeNodesDown(nodes, known);
   return down === '' ? ['green', `${nodes.length} of ${nodes.length} active`] : ['yellow', down];
 }
 
-export function nodeFields(
-  { state, fence, isFenceEnabled, nodes }: NodeView,
-  out: Output,
-): [label: string, value: string][] {
+export function nodeFields(node: NodeView, out: Output): [label: string, value: string][] {
+  const { state, fence, isFenceEnabled } = node;
   const field = (label: string, [style, text]: [Style, string]): [string, string] => [
     label,
     paint(out, style, printable(text)),
@@ -60,7 +65,7 @@ export function nodeFields(
   return [
     ...(state
       ? [
-          field('Nodes', nodesText(nodes)),
+          field('Nodes', nodesText(node)),
           field('Node', [state === 'serving' ? 'green' : 'red', NODE_STATES[state]]),
         ]
       : []),

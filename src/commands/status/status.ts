@@ -13,6 +13,7 @@ import {
   warnOn,
 } from '../context.ts';
 import { withMemberOnly } from '../joined.ts';
+import { readKnownNodes } from '../node-name.ts';
 import { findFence } from '../../inspect/fence.ts';
 import { WAITS_FOR_PEERS } from '../../inspect/connection.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
@@ -130,7 +131,7 @@ async function follow(lock: Lock, args: Args<'status'>, context: CommandContext)
       if (line !== lastLine) {
         lastLine = line;
         const named = await withPnn(view, host.hostName, run);
-        tell(changeLine(named), statusJson(named, undefined, context));
+        tell(changeLine(named, await readKnownNodes(run)), statusJson(named, undefined, context));
       }
     } catch (error) {
       if (!(error instanceof DiagnosticError)) throw error;

@@ -4,16 +4,18 @@ import { describeContender } from '../contender.ts';
 import type { CommandContext } from '../context.ts';
 import { isDown } from '../../ctdb/daemon.ts';
 import type { CtdbLeader } from '../../ctdb/leader.ts';
+import type { KnownNode } from '../../ctdb/nodes.ts';
 import { type Contender, isRenewalOverdue, leaseText, type LockView } from '../../inspect/lock-view.ts';
 import { sinceRenewalMs } from '../../lock/contention.ts';
+import { nodeName } from '../node-name.ts';
 import { nodeFields, type NodeView } from './node.ts';
 
 /** The lock in one line. The line changes only when the lock changes hands. */
-export function changeLine({ contenders }: LockView): string {
+export function changeLine({ contenders }: LockView, known?: readonly KnownNode[]): string {
   const [holder, ...others] = contenders;
   if (holder === undefined) return 'free';
   const waiting = others.length === 0 ? '' : `, ${others.length} waiting`;
-  return `held by ${describeContender(holder)}, revision ${holder.createRevision.toString()}${waiting}`;
+  return `held by ${describeContender(holder, known)}, revision ${holder.createRevision.toString()}${waiting}`;
 }
 
 /** `8 of 9 s left, renewed 1 s ago` */
@@ -45,12 +47,18 @@ export function agrees(leader: CtdbLeader | undefined, view: LockView): boolean 
   return pnn === undefined ? undefined : pnn === leader.pnn;
 }
 
-function leaderLine(leader: CtdbLeader, view: LockView, { out }: CommandContext): string {
+function leaderLine(
+  leader: CtdbLeader,
+  view: LockView,
+  { known }: NodeView,
+  { out }: CommandContext,
+): string {
   if (leader.kind === 'silent')
     return isDown(leader)
       ? 'does not run here'
       : paint(out, 'yellow', `unknown: ${printable(leader.reason)}`);
-  const said = leader.kind === 'none' ? 'knows no leader' : `leader is node ${leader.pnn}`;
+  const said =
+    leader.kind === 'none' ? 'knows no leader' : `leader is ${nodeName({ pnn: leader.pnn }, known)}`;
   const doesAgree = agrees(leader, view);
   if (doesAgree === undefined) return `${said}; the holder's node number is not known`;
   if (doesAgree) return `${said}, which agrees`;
@@ -73,7 +81,7 @@ export function statusText(
     ['Lock', view.directory.slice(0, -1)],
     ['State', holder === undefined ? paint(out, 'yellow', 'free') : paint(out, 'green', 'held')],
   ];
-  if (holder !== undefined) fields.push(['Holder', describeContender(holder)]);
+  if (holder !== undefined) fields.push(['Holder', describeContender(holder, node.known)]);
   if (record !== null) {
     if (host.isDead(record.process)) fields.push(['', paint(out, 'red', dead)]);
     fields.push(['Since', sinceLine(record.since, context)], ['Version', printable(record.version)]);
@@ -87,14 +95,14 @@ export function statusText(
   }
   const text = formatFields([
     ...fields,
-    ['CTDB', leaderLine(leader, view, context)],
+    ['CTDB', leaderLine(leader, view, node, context)],
     ...nodeFields(node, out),
     ['etcd', `cluster ID ${clusterIdText(view.clusterId)}`],
   ]);
   if (others.length === 0) return text;
   const rows = others.map((other) => [
     '',
-    describeContender(other),
+    describeContender(other, node.known),
     `revision ${other.createRevision.toString()}`,
     leaseLine(other),
   ]);

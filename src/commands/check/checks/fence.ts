@@ -5,6 +5,7 @@ import { DEFAULT_TUNABLES, nodeTimeoutOf } from '../../../ctdb/tunables.ts';
 import { longestRefreshMs } from '../../../fence/timing.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
+import { nodeName } from '../../node-name.ts';
 import { type Findings, note, ok, warning } from '../finding.ts';
 import { keepaliveText } from './failover.ts';
 
@@ -74,13 +75,13 @@ export function* checkFenceSettings({ config, ctdb }: Facts): Findings {
 }
 
 /** Each fence takes its own keepalive for that of the others. */
-export function* checkSameKeepalive({ ctdb }: Facts): Findings {
+export function* checkSameKeepalive({ ctdb, knownNodes }: Facts): Findings {
   if (ctdb?.tunables === undefined) return;
   const own = keepaliveText(ctdb.tunables);
   const others = (ctdb.peers ?? []).flatMap(({ pnn, tunables }) =>
     tunables === undefined || keepaliveText(tunables) === own
       ? []
-      : `node ${pnn} has ${keepaliveText(tunables)}`,
+      : `${nodeName({ pnn }, knownNodes)} has ${keepaliveText(tunables)}`,
   );
   if (others.length > 0)
     yield warning(

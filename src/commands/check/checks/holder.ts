@@ -5,12 +5,12 @@ import { describeContender } from '../../contender.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Finding, type Findings, ok, problem, warning } from '../finding.ts';
 
-export function* checkHolder({ config, view, ownMember }: Facts): Findings {
+export function* checkHolder({ config, view, ownMember, knownNodes }: Facts): Findings {
   if (config === undefined || view === undefined) return;
   const [holder] = view.contenders;
   if (holder === undefined) yield ok('holder-none', 'nobody holds the lock');
   else if (holder.leaseId !== '0' && holder.record !== null)
-    yield ok('holder-ok', `held by ${describeContender(holder)}`);
+    yield ok('holder-ok', `held by ${describeContender(holder, knownNodes)}`);
   if (holder?.record && holder.record.ttlMs !== config.ttlMs && ownMember === undefined)
     yield warning(
       'holder-ttl',
@@ -36,13 +36,13 @@ export function* checkHolder({ config, view, ownMember }: Facts): Findings {
 }
 
 /** A warning only: the lease expires by itself, and another node then takes the lock. */
-export function* checkRenewing({ view, isHolderDead }: Facts): Findings {
+export function* checkRenewing({ view, isHolderDead, knownNodes }: Facts): Findings {
   const holder = view?.contenders[0];
   if (holder === undefined) return;
   const stalled = (what: string): Finding =>
     warning(
       'holder-stalled',
-      `the holder, ${describeContender(holder)}, ${what}`,
+      `the holder, ${describeContender(holder, knownNodes)}, ${what}`,
       "see CTDB's log on that node; the lock is free when the lease expires",
     );
   if (isHolderDead) yield stalled('has exited without releasing the lock');
