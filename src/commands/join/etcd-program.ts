@@ -6,17 +6,12 @@ import { SetupError, systemReason } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import { outputOf } from '../../ctdb/tool.ts';
 import { FILES } from '../../setup/layout.ts';
+import type { EtcdProgram } from '../../setup/member-files.ts';
 import { readIfPresent } from '../../setup/plan.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
 // Linux's own limit (path_resolution(7)).
 const MOST_LINKS = 40;
-
-export interface EtcdProgram {
-  readonly path: string;
-  /** The 5 of 3.5.16. */
-  readonly minor: number;
-}
 
 const unusable = (message: string): SetupError =>
   new SetupError(

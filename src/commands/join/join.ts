@@ -24,7 +24,7 @@ import { outputOf } from '../../ctdb/tool.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import { planCtdbNode } from './ctdb-node.ts';
 import { FILES } from '../../setup/layout.ts';
-import { etcdctlText } from './member-files.ts';
+import { etcdctlText } from '../../setup/member-files.ts';
 import { planMember } from './member.ts';
 import { reportPeers } from './membership.ts';
 import { checkNewMembers } from './new-members.ts';

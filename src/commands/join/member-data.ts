@@ -9,7 +9,7 @@ import type { Bundle } from '../../bundle/format.ts';
 import { onPath } from '../../bundle/system.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { readIfPresent } from '../../setup/plan.ts';
-import { dataDirectoryOf } from './member-files.ts';
+import { dataDirectoryOf } from '../../setup/member-files.ts';
 
 /** The names in a directory; none if it does not exist. */
 const namesIn = (directory: string): Promise<string[]> =>

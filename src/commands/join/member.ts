@@ -15,7 +15,7 @@ import type { CommandContext } from '../context.ts';
 import { findEtcd } from './etcd-program.ts';
 import { surveyOthers } from './live-cluster.ts';
 import { findDataAside, findWalDirectory, hasBeenMember, hasLog } from './member-data.ts';
-import { bootstrapText, closedBootstrapText, settingsText, unitText } from './member-files.ts';
+import { bootstrapText, closedBootstrapText, settingsText, unitText } from '../../setup/member-files.ts';
 import { isStillLearner, planMembership, promote, refuseOtherCluster } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
 

@@ -23,7 +23,7 @@ import {
   unreachablePeers,
   type View,
 } from './live-cluster.ts';
-import type { Bootstrap } from './member-files.ts';
+import type { Bootstrap } from '../../setup/member-files.ts';
 
 const CATCH_UP_TIMEOUT_MS = 60_000;
 const START_OVER = 'stop CTDB and etcd everywhere, and run init with a new directory';

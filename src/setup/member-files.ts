@@ -1,10 +1,18 @@
 /** The texts of the member's unit and settings. */
 import { isIPv6 } from 'node:net';
-import { clusterIdText } from '../../base/ids.ts';
-import { clientUrl, type Cluster, MEMBER_CN, membersOf, peerUrl } from '../../bundle/cluster.ts';
-import type { Bundle } from '../../bundle/format.ts';
-import { FILES, HEADER, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
-import type { EtcdProgram } from './etcd-program.ts';
+import { clusterIdText } from '../base/ids.ts';
+import { clientUrl, type Cluster, MEMBER_CN, membersOf, peerUrl } from '../bundle/cluster.ts';
+import type { Bundle } from '../bundle/format.ts';
+import { FILES, HEADER, SERVICE, STATE_DIRECTORY } from './layout.ts';
+
+export interface EtcdProgram {
+  readonly path: string;
+  /** The 5 of 3.5.16. */
+  readonly minor: number;
+}
+
+/** A node in its cluster. */
+type Place = Pick<Bundle, 'cluster' | 'node'>;
 
 /** etcd's --initial-cluster-state and --initial-cluster. */
 export interface Bootstrap {
@@ -13,7 +21,7 @@ export interface Bootstrap {
 }
 
 /** The name says whose data it is, so a member never starts on that of another node or cluster. */
-export const dataDirectoryOf = ({ cluster, node }: Bundle): string =>
+export const dataDirectoryOf = ({ cluster, node }: Place): string =>
   `${STATE_DIRECTORY}/${clusterIdText(cluster.id)}-${node.address}`;
 
 export const unitText = (program: EtcdProgram): string => `${HEADER}
@@ -52,7 +60,7 @@ const anySourceText = ({ minor }: EtcdProgram): string =>
 ETCD_${minor < 6 ? 'EXPERIMENTAL_' : ''}PEER_SKIP_CLIENT_SAN_VERIFICATION=true
 `;
 
-export const settingsText = (bundle: Bundle, program: EtcdProgram): string => `${HEADER}
+export const settingsText = (bundle: Place, program: EtcdProgram): string => `${HEADER}
 # Put your own settings into ${FILES.localSettings}.
 ETCD_NAME=${bundle.node.name}
 ETCD_DATA_DIR=${dataDirectoryOf(bundle)}
