@@ -73,4 +73,16 @@ export interface Daemon {
   /** Keeps this node from running a recovery, as `ctdb reloadnodes` does. It can still take the lock. */
   deferRecovery(seconds: number): void;
   turnLeaderRoleOn(): void;
+  /**
+   * Makes recovery daemons try the lock now, by the broadcast with which CTDB announces an election. One that has tried in
+   * vain since it last heard of a leader does not, and starts its `leader timeout` anew.
+   */
+  callElection(to: 'this' | 'all'): void;
+  /**
+   * Makes this node release the lock and stay out of elections for ElectionTimeout; with a successor, all nodes but that.
+   * Only from CTDB 4.16 on (samba, `election_handler` in ctdb/server/ctdb_recoverd.c).
+   */
+  resign(successor?: number): void;
+  /** Sends a gratuitous ARP for each public address that CTDB has put on this node. */
+  announceAddresses(): void;
 }

@@ -45,8 +45,13 @@ export function nodesOf(data: Buffer): (DaemonNode & { readonly isStopped: boole
   });
 }
 
-export function publicAddressesOf(data: Buffer): string[] {
-  return entriesOf('the list of public addresses', data, 4 + ADDRESS_BYTES).map(addressOf);
+/** `pnn`: the node on which CTDB has put the address. `raw`: the address as a control takes it. */
+export function publicAddressesOf(data: Buffer): { pnn: number; address: string; raw: Buffer }[] {
+  return entriesOf('the list of public addresses', data, 4 + ADDRESS_BYTES).map((entry) => ({
+    pnn: entry.readUInt32LE(0),
+    address: addressOf(entry),
+    raw: entry.subarray(4),
+  }));
 }
 
 export function vnnMapOf(data: Buffer): { isRecovered: boolean; vnnMap: number[] } {
