@@ -5,8 +5,8 @@
 import { dirname } from 'node:path';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
-import { makeDirectory, onPath, writeAtomically } from '../bundle/system.ts';
 import { EDITED_FILES, type EditedFile } from './ctdb-files.ts';
+import { makeDirectory, onPath, writeAtomically } from './files.ts';
 import { FILES } from './layout.ts';
 import { readIfPresent } from './plan.ts';
 import { linesSetting, valueIn, withSettings } from './settings.ts';

@@ -6,9 +6,10 @@ import type { Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { type FileContent, FileError, readFileInTime } from '../base/read-file.ts';
-import { makeDirectory, mustRun, onPath, removeFile, writeAtomically } from '../bundle/system.ts';
 import { type Output, printable } from '../cli/output.ts';
 import { utf8Of } from '../config/text-file.ts';
+import { makeDirectory, onPath, removeFile, writeAtomically } from './files.ts';
+import { mustRun } from './must-run.ts';
 
 export interface Step {
   /** What it does, in the imperative. */

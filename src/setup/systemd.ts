@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
 import { SetupError } from '../base/errors.ts';
-import { mustRun } from '../bundle/system.ts';
+import { mustRun } from './must-run.ts';
 
 export interface UnitState {
   /** Also while it starts, stops or waits for its restart. */

@@ -19,9 +19,9 @@ import {
   PEER_PORT,
 } from '../../bundle/cluster.ts';
 import { expiryOf, formatBundle, formatCluster, readCluster } from '../../bundle/format.ts';
-import { makeDirectory, onPath, writeAtomically } from '../../bundle/system.ts';
 import { formatFields } from '../../cli/output.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
+import { makeDirectory, onPath, writeAtomically } from '../../setup/files.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import {
   CA_REQUEST,

@@ -7,7 +7,6 @@ import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import type { Cluster, Node } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { onPath } from '../../bundle/system.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
 import { ConfigFile } from '../../config/file.ts';
 import { askCtdbConfig, type CtdbConf } from '../../ctdb/conf.ts';
@@ -29,6 +28,7 @@ import {
   LEGACY_TUNABLES,
   namesCluster,
 } from '../../setup/ctdb-files.ts';
+import { onPath } from '../../setup/files.ts';
 import { edit, type Journal, undo } from '../../setup/journal.ts';
 import { ADDRESS_DROP_IN, HEADER, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
 import { patiently, type Plan, readIfPresent } from '../../setup/plan.ts';

@@ -18,9 +18,9 @@ import {
   PEER_PORT,
 } from '../../bundle/cluster.ts';
 import { type Bundle, expiryOf, formatCluster, readBundle, readCluster } from '../../bundle/format.ts';
-import { mustRun } from '../../bundle/system.ts';
 import type { Args } from '../../cli/table.ts';
 import { outputOf } from '../../ctdb/tool.ts';
+import { mustRun } from '../../setup/must-run.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import { planCtdbNode } from './ctdb-node.ts';
 import { FILES } from '../../setup/layout.ts';

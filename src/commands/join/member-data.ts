@@ -6,7 +6,7 @@ import { SetupError, systemReason } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import { type Cluster, membersOf } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { onPath } from '../../bundle/system.ts';
+import { onPath } from '../../setup/files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { readIfPresent } from '../../setup/plan.ts';
 import { dataDirectoryOf } from '../../setup/member-files.ts';

@@ -1,25 +1,9 @@
-/** How `init`, `join` and `leave` change the machine. Every failure is a `SetupError`. */
+/** How `init`, `join` and `leave` write files. Every failure is a `SetupError`. */
 import { constants, existsSync } from 'node:fs';
 import { chmod, mkdir, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { RunCommand } from '../base/command.ts';
-import { errorText, SetupError, systemReason } from '../base/errors.ts';
+import { SetupError, systemReason } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
-
-// systemd gives a service 90 s to stop.
-const PROGRAM_TIMEOUT_MS = 100_000;
-
-/** Runs a program that has to succeed, and resolves to its output. */
-export async function mustRun(run: RunCommand, program: string, ...args: readonly string[]): Promise<string> {
-  const outcome = await run(program, args, PROGRAM_TIMEOUT_MS);
-  if (outcome.kind === 'exited' && outcome.code === 0) return outcome.stdout.trim();
-  if (outcome.kind === 'missing')
-    throw new SetupError('setup-program', `${program} is not installed`, 'install it');
-  const reason =
-    outcome.kind === 'exited' ? outcome.stderr : outcome.kind === 'failed' ? outcome.reason : outcome.kind;
-  const message = `${[program, ...args].join(' ')} failed: ${errorText(reason)}`;
-  throw new SetupError('setup-program', message, 'fix that and repeat the command');
-}
 
 /** Does something with a file or directory, and names it if the system refuses. */
 export async function onPath<T>(path: string, action: () => Promise<T>): Promise<T> {

@@ -1,0 +1,17 @@
+import type { RunCommand } from '../base/command.ts';
+import { errorText, SetupError } from '../base/errors.ts';
+
+// systemd gives a service 90 s to stop.
+const PROGRAM_TIMEOUT_MS = 100_000;
+
+/** Runs a program that has to succeed, and resolves to its output. */
+export async function mustRun(run: RunCommand, program: string, ...args: readonly string[]): Promise<string> {
+  const outcome = await run(program, args, PROGRAM_TIMEOUT_MS);
+  if (outcome.kind === 'exited' && outcome.code === 0) return outcome.stdout.trim();
+  if (outcome.kind === 'missing')
+    throw new SetupError('setup-program', `${program} is not installed`, 'install it');
+  const reason =
+    outcome.kind === 'exited' ? outcome.stderr : outcome.kind === 'failed' ? outcome.reason : outcome.kind;
+  const message = `${[program, ...args].join(' ')} failed: ${errorText(reason)}`;
+  throw new SetupError('setup-program', message, 'fix that and repeat the command');
+}
