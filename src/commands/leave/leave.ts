@@ -18,6 +18,7 @@ import { ADDRESS_DROP_IN, FILES, SYSTEMD_DIRECTORY } from '../../setup/layout.ts
 import { inferJournal } from '../../setup/old-journal.ts';
 import { backupsOf, Plan, readIfPresent } from '../../setup/plan.ts';
 import { readUnit, requireRootAndSystemd } from '../../setup/systemd.ts';
+import { confirm } from '../confirm.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import { planCtdbFiles } from './ctdb-files.ts';
 import { planMember } from './member.ts';
@@ -46,7 +47,7 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   for (const warning of plan.warnings) warnOn(context)(warning);
   if (options['dry-run']) return 0;
   if (isAsking) {
-    if (!(await confirm(context))) return 1;
+    if (!(await confirm({ question: 'Take these steps?', refusal: 'Nothing changed' }, context))) return 1;
     await refuseRunningCtdb(journal, context.run);
   }
   // One that was inferred depends on backups, which the steps remove.
@@ -91,14 +92,4 @@ async function makePlan(journal: Journal, context: CommandContext): Promise<Plan
   await remove(Object.values(FILES).filter((path) => !others.includes(path)));
   plan.steps.push({ text: `remove ${FILES.journal}`, apply: () => removeFile(FILES.journal) });
   return plan;
-}
-
-async function confirm({ ask, out, err }: CommandContext): Promise<boolean> {
-  const wasShown = out.failure?.isUnread !== false;
-  const answer = wasShown ? await ask('Take these steps? [y/N] ') : 'no';
-  if (/^y(es)?$/i.test(answer?.trim() ?? '')) return true;
-  err.write(
-    `Nothing changed${answer === undefined ? ': there is no terminal to ask on, use --force' : ''}\n`,
-  );
-  return false;
 }
