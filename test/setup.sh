@@ -3,8 +3,9 @@
 # says so first. Only root with apt installs anything on the system; everybody else is told which programs are missing.
 # etcd is never installed, since its package starts a service: it is unpacked into .cache, or taken from PATH.
 #
-# Usage: [ETCD=/path/to/etcd] test/setup.sh [--no-build | --npm-only | --demo | --prometheus]
+# Usage: [ETCD=/path/to/etcd] test/setup.sh [--no-build | --npm-only | --demo | --quick | --prometheus]
 #   --demo: any one etcd, and only the programs that the demo needs
+#   --quick: the same for `npm test`
 #   --prometheus: everything, and the programs that read the metrics
 set -euo pipefail
 
@@ -17,6 +18,9 @@ mode=${1-}
 if [ "$mode" = --demo ]; then
   programs=(python3=python3)
   optional=(strip=binutils ps=procps)
+elif [ "$mode" = --quick ]; then
+  programs=(python3=python3 ps=procps ip=iproute2 openssl=openssl)
+  optional=(strip=binutils)
 else
   programs=(python3=python3 ps=procps ip=iproute2 iptables=iptables openssl=openssl strace=strace shellcheck=shellcheck setfacl=acl)
   optional=(strip=binutils faketime=faketime)
@@ -65,7 +69,7 @@ provide_programs() {
 
 provide_etcd() {
   if [ -n "${ETCD-}" ]; then return; fi
-  if [ "$mode" != --demo ] && is_debian && { can_install || ! has_own_etcd; }; then
+  if [[ $mode != --demo && $mode != --quick ]] && is_debian && { can_install || ! has_own_etcd; }; then
     unpack_etcd_releases "${releases[@]}"
     unpack_newer_etcd sid experimental
   fi

@@ -1,4 +1,4 @@
-// `npm test` has two lanes. A test that a slow machine could fail has "[real time]" in its name, or in that of its suite:
+// test/run.sh has two lanes. A test that a slow machine could fail has "[real time]" in its name, or in that of its suite:
 // these run one file at a time, with nothing beside them. All others run several files at a time. There, whatever sets
 // a limit in real time is refused however fast the machine is, so a test in the wrong lane fails at its first run.
 import assert from 'node:assert/strict';

@@ -10,4 +10,4 @@ if [ $# -eq 0 ]; then
   shopt -s globstar
   set -- test/unit/**/*.test.ts
 fi
-exec node --test "$@"
+exec node --test --test-isolation=none "$@"

@@ -423,7 +423,9 @@ void describe('law 10: nothing else holds the stdout of the helper', () => {
     assert.match(await promise, /status 0$/);
     assert.match(input ?? '', /^(pipe|socket):/);
     assert.deepEqual(rest.slice(0, 2), ['/dev/null', '/dev/null']);
-    assert.ok(!rest.includes(ours), `${ours} is among ${rest.join()}`);
+    // It keeps stderr, which on a terminal is the same file.
+    const asStderr = readlinkSync('/proc/self/fd/2') === ours ? 1 : 0;
+    assert.equal(rest.filter((target) => target === ours).length, asStderr, `${ours} in ${rest.join()}`);
   });
 });
 
