@@ -26,6 +26,9 @@ LARGEST_FILE = 1 << 20
 PAUSE_S = 0.1
 RECONNECT_S = 1
 READ_AND_WRITE = 0x3
+# Without an oplock, a write waits at a frozen database, which hides a loss. An exclusive one spares it that as a batch oplock
+# does, and is not broken by a rival that is refused. This library drops its connection at a break.
+OPLOCK = 0x2
 # As long as a client of Windows waits for an answer (SessTimeout).
 TIMEOUT_MS = 60_000
 
@@ -61,7 +64,7 @@ def connect():
 def ask(connection):
     while True:
         try:
-            return connection, connection.create(path, DesiredAccess=READ_AND_WRITE, ShareAccess=0)
+            return connection, connection.create(path, CreateFlags=OPLOCK, DesiredAccess=READ_AND_WRITE, ShareAccess=0)
         except NTSTATUSError as error:
             if error.args[0] == ntstatus.NT_STATUS_SHARING_VIOLATION:
                 tell('refused')
