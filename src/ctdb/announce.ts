@@ -1,34 +1,74 @@
+/** Short talks with a ctdbd over its socket, for what the tool `ctdb` cannot do or is too slow for. None rejects. */
 import type { RunCommand } from '../base/command.ts';
 import { socketOf } from './caller.ts';
 import { ControlClient } from './control.ts';
-import type { Handover } from './control-port.ts';
+import type { Daemon, DaemonState, Handover } from './control-port.ts';
 import { outputOf, runCtdb } from './tool.ts';
 
 const TIMEOUT_MS = 3_000;
 
-/**
- * Tells the fences of all nodes of a handover. They log it, and turn their leader role on again if the command loses its
- * node. The tool `ctdb` cannot send a message. False when ctdbd has not taken it. Never rejects.
- */
-export async function announceHandover(run: RunCommand, handover: Omit<Handover, 'kind'>): Promise<boolean> {
-  const { promise, resolve } = Promise.withResolvers<boolean>();
+/** Undefined when ctdbd has no socket, closes it, speaks another protocol, or has not let `talk` finish in time. */
+function withCtdbd<Result>(
+  ctdbdPid: number,
+  timeoutMs: number | undefined,
+  talk: (client: ControlClient, finish: (result: Result) => void) => void,
+): Promise<Result | undefined> {
+  const { promise, resolve } = Promise.withResolvers<Result | undefined>();
   const fail = (): void => {
-    resolve(false);
+    resolve(undefined);
   };
   let client: ControlClient;
   try {
-    client = new ControlClient(socketOf(Number(outputOf(await runCtdb(run, ['getpid'])))), fail);
+    client = new ControlClient(socketOf(ctdbdPid), fail);
   } catch {
-    return false;
+    return Promise.resolve(undefined);
   }
-  client.send('all', { kind: 'handover', ...handover, timeoutMs: Math.ceil(handover.timeoutMs) });
-  // ctdbd reads in order, so this reply shows that it has sent the note.
-  client.readState(() => {
-    resolve(true);
-  });
-  const timer = setTimeout(fail, TIMEOUT_MS);
+  talk(client, resolve);
+  // A reply that is waiting is read first: then it was this process that was late.
+  const timer = timeoutMs === undefined ? undefined : setTimeout(() => setImmediate(fail), timeoutMs);
   return promise.finally(() => {
     clearTimeout(timer);
     client.close();
+  });
+}
+
+/** Sends messages through a ctdbd. False when it has not taken them in time. */
+export async function tellCtdbd(
+  ctdbdPid: number,
+  timeoutMs: number,
+  tell: (daemon: Daemon, state: DaemonState) => void,
+): Promise<boolean> {
+  const isTold = await withCtdbd<true>(ctdbdPid, timeoutMs, (client, finish) => {
+    // It has to answer first. A hung ctdbd would send the messages when it wakes, however much later that is.
+    client.readState((state) => {
+      tell(client, state);
+      // ctdbd reads in order, so this reply shows that it has sent them.
+      client.readState(() => {
+        finish(true);
+      });
+    });
+  });
+  return isTold ?? false;
+}
+
+/** Resolves with true at the next broadcast of a leader. CTDB before 4.16 has none. */
+export function hearLeader(ctdbdPid: number): Promise<true | undefined> {
+  return withCtdbd<true>(ctdbdPid, undefined, (client, finish) => {
+    client.listen({
+      onLeader: (pnn) => {
+        if (pnn !== undefined) finish(true);
+      },
+      onNote: () => undefined,
+    });
+  });
+}
+
+/**
+ * Tells the fences of all nodes of a handover. They log it, and turn their leader role on again if the command loses its
+ * node. False when ctdbd has not taken it.
+ */
+export async function announceHandover(run: RunCommand, handover: Omit<Handover, 'kind'>): Promise<boolean> {
+  return tellCtdbd(Number(outputOf(await runCtdb(run, ['getpid']))), TIMEOUT_MS, (daemon) => {
+    daemon.send('all', { kind: 'handover', ...handover, timeoutMs: Math.ceil(handover.timeoutMs) });
   });
 }

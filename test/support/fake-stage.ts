@@ -43,6 +43,8 @@ export class FakeStage {
   exitStatus;
   /** Called before a byte is written. */
   onWrite = () => undefined;
+  /** Optional tools of `takeAndHold`. */
+  hooks = {};
   self = { bootId: 'boot', namespaces: '1/2', pid: 815, startTicks: 99 };
 
   constructor(members = 3, ttlMs = 9_000, refreshMs = 2_000) {
@@ -104,6 +106,7 @@ export class FakeStage {
       terminated: this.termination.signal,
       newLeaseId: () => LEASE,
       holderValue: (endpoint) => holderValue(this.self, timing, endpoint),
+      ...this.hooks,
     };
   }
 
