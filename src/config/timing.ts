@@ -3,7 +3,7 @@ import type { Config } from './config.ts';
 
 // CTDB waits 5 s for the contender of its set_recmode check (samba, ctdb/server/ctdb_recover.c). Its default leader
 // timeout is 5 s too. The helper promises 4 s: the 4 can be changed here, the 5 cannot.
-const ANSWER_LIMIT_MS = 4_000;
+export const ANSWER_LIMIT_MS = 4_000;
 
 // CTDB sends one SIGTERM. It does not wait, and no SIGKILL follows (samba, ctdb/server/ctdb_cluster_mutex.c). During
 // the release the cluster has no leader. The helper promises 2 s.

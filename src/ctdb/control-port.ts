@@ -15,6 +15,8 @@ export interface DaemonState {
   readonly vnnMap: readonly number[];
   /** False from the start of ctdbd, a ban or a `ctdb stop` until a leader has recovered this node. */
   readonly isRecovered: boolean;
+  /** False from the start of ctdbd until the end of its first recovery. */
+  readonly hasEverRecovered: boolean;
   /** An election or a ban sets the recovery mode, and only a leader clears it. */
   readonly isRecovering: boolean;
   /** All databases are locked, so no file can be opened. Known only while `isRecovered` is false. */
@@ -28,6 +30,8 @@ export interface DaemonState {
   readonly mayLead: boolean;
   /** KeepaliveInterval × KeepaliveLimit: no node is given up sooner after its last packet. */
   readonly deadMs: number;
+  /** KeepaliveInterval: a node can be given up this much later than `deadMs`. */
+  readonly intervalMs: number;
   /** Those that ctdbd manages, wherever they are now. */
   readonly publicAddresses: readonly string[];
 }

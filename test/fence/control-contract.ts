@@ -49,7 +49,8 @@ export async function checkControlContract(bed) {
       vnnMap: [0, 1],
       publicAddresses: PUBLIC_ADDRESSES,
       ...{ runState: 'running', isRecovered: true, isRecovering: false, isFrozen: false, isStopped: false },
-      ...{ banS: 0, mayBan: true, mayLead: true, deadMs: 25_000 },
+      ...{ banS: 0, mayBan: true, mayLead: true, deadMs: 25_000, intervalMs: 5_000 },
+      hasEverRecovered: true,
     },
   );
 
