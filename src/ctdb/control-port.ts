@@ -81,7 +81,7 @@ export interface Daemon {
    * Makes recovery daemons try the lock now, by the broadcast with which CTDB announces an election. One that has tried in
    * vain since it last heard of a leader does not, and starts its `leader timeout` anew.
    */
-  callElection(to: 'this' | 'all'): void;
+  callElection(to: number | 'this' | 'all'): void;
   /**
    * Makes this node release the lock and stay out of elections for ElectionTimeout; with a successor, all nodes but that.
    * Only from CTDB 4.16 on (samba, `election_handler` in ctdb/server/ctdb_recoverd.c).
