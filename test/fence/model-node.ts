@@ -3,7 +3,7 @@
  * ctdb_keepalive.c and ctdb_banning.c in Samba's ctdb/server.
  */
 import { SILENT_LOG } from '../../src/base/log.ts';
-import { Fence } from '../../src/fence/fence.ts';
+import { Fence } from '../../src/fence/loop.ts';
 import { RenewalDetector } from '../../src/fence/lock-watch.ts';
 import { BAN_S, STEP_MS } from '../../src/fence/timing.ts';
 import { ModelRecoverd } from './model-recoverd.ts';

@@ -1,7 +1,7 @@
 /** Mistakes in the fence that the model has to find. Each replaces one place of the source as it is loaded. */
 const inFile = (name) => (title, find, replace) => ({ title, file: `src/fence/${name}.ts`, find, replace });
 const [rule, observer, stop, fence, timing, lockWatch, leaderCare] = [
-  ...['rule', 'observer', 'stop', 'fence', 'timing', 'lock-watch', 'leader-care'],
+  ...['rule', 'observer', 'stop', 'loop', 'timing', 'lock-watch', 'leader-care'],
 ].map(inFile);
 
 export const MUTATIONS = [

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Fence } from '../../../src/fence/fence.ts';
+import { Fence } from '../../../src/fence/loop.ts';
 import { STEP_MS } from '../../../src/fence/timing.ts';
 
 const STATE = {

@@ -12,7 +12,7 @@ import { ControlClient } from './ctdb/control.ts';
 import { ProtocolError } from './ctdb/packet.ts';
 import { makeMembers } from './etcd/make-members.ts';
 import { withEndpoints } from './etcd/srv.ts';
-import { Fence, type FenceTools } from './fence/fence.ts';
+import { Fence, type FenceTools } from './fence/loop.ts';
 import { FENCE_TITLE, startFence } from './fence/launcher.ts';
 import { type LockSource, type LockView, watchLock } from './fence/lock-watch.ts';
 import { makeMachine } from './fence/machine.ts';
