@@ -40,6 +40,16 @@ export interface Gateway {
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
 }
 
+/** A member accepts connections of clients before it has a quorum, and does not answer them. */
+export const PROBE_TIMEOUT_MS = 3_000;
+
+/** The way to a member of a cluster that `init` has made. `pem` has a certificate and its key. */
+export const gatewayAt = (url: string, ca: string, pem: string): Gateway => ({
+  url,
+  timeoutMs: PROBE_TIMEOUT_MS,
+  tls: { ca, cert: pem, key: pem },
+});
+
 /** One call on a connection of its own: a POST, or a GET without a body. Rejects unless etcd answers 200 in time. */
 export async function callGateway<Path extends keyof Responses>(
   { url, timeoutMs, tls }: Gateway,
@@ -60,4 +70,11 @@ export async function callGateway<Path extends keyof Responses>(
   if (response.status !== 200 || !isJson)
     throw new Error(content.message ?? `HTTP status ${response.status}`);
   return content;
+}
+
+/** A `linearizable` read succeeds only with a quorum, and brings the member up to date. */
+export async function countKeys(gateway: Gateway, read: 'linearizable' | 'serializable'): Promise<number> {
+  // From key "\0" to "\0" means all keys.
+  const request = { key: 'AA==', range_end: 'AA==', count_only: true, serializable: read === 'serializable' };
+  return Number((await callGateway(gateway, '/v3/kv/range', request)).count ?? 0);
 }

@@ -3,10 +3,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { errorText, systemReason } from '../../base/errors.ts';
 import { clientUrl, membersOf, type Node, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { callGateway, type Gateway, type GatewayMember } from '../../etcd/gateway.ts';
+import {
+  callGateway,
+  countKeys,
+  type Gateway,
+  gatewayAt,
+  type GatewayMember,
+  PROBE_TIMEOUT_MS,
+} from '../../etcd/gateway.ts';
 
-// A member accepts connections of clients before it has a quorum, and does not answer them.
-const PROBE_TIMEOUT_MS = 3_000;
 // etcd gives up on a proposal after 7 s.
 const CHANGE_TIMEOUT_MS = 10_000;
 // etcd refuses a change of members until its peers have been connected for 5 s.
@@ -50,20 +55,13 @@ export const failuresText = (failures: readonly Failure[]): string =>
     .map(([reason, same]) => `${same.map(({ url }) => new URL(url).host).join(', ')} (${reason})`)
     .join(', ');
 
-const gatewayAt = (url: string, { ca }: Bundle, pem: string): Gateway => ({
-  url,
-  timeoutMs: PROBE_TIMEOUT_MS,
-  tls: { ca, cert: pem, key: pem },
-});
-
 async function viewFrom(url: string, bundle: Bundle): Promise<View | Failure> {
-  const gateway = gatewayAt(url, bundle, bundle.client);
+  const gateway = gatewayAt(url, bundle.ca, bundle.client);
   try {
     const { header, members = [] } = await callGateway(gateway, '/v3/cluster/member/list', {});
     if (header?.cluster_id !== bundle.cluster.id)
       return { url, kind: 'foreign', reason: 'another cluster ID' };
-    // A linearizable read succeeds only with a quorum, and brings the member up to date.
-    const current = await callGateway(gateway, '/v3/kv/range', { key: 'AA==' })
+    const current = await countKeys(gateway, 'linearizable')
       .then(() => callGateway(gateway, '/v3/cluster/member/list', {}))
       .catch(() => undefined);
     const memberId = header.member_id ?? '';
@@ -96,7 +94,7 @@ export async function unreachablePeers(bundle: Bundle): Promise<Failure[]> {
   const probes = otherMembersOf(bundle)
     .map(peerUrl)
     .map((url) =>
-      callGateway(gatewayAt(url, bundle, member), '/version').then(
+      callGateway(gatewayAt(url, bundle.ca, member), '/version').then(
         () => [],
         (error: unknown) => [failureOf(url, error)],
       ),

@@ -4,21 +4,18 @@ import { createServer } from 'node:net';
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError, systemReason } from '../../base/errors.ts';
 import { CLIENT_PORT, type Node, PEER_PORT } from '../../bundle/cluster.ts';
-import { callGateway } from '../../etcd/gateway.ts';
+import { callGateway, countKeys } from '../../etcd/gateway.ts';
 import type { Plan } from '../../setup/plan.ts';
 import { readUnit } from '../../setup/systemd.ts';
 
 const DEFAULT_ETCD = { url: `http://127.0.0.1:${CLIENT_PORT}`, timeoutMs: 5_000 };
-// From key "\0" to "\0" means all keys.
-const ALL_KEYS = { key: 'AA==', range_end: 'AA==', count_only: true, serializable: true };
 
 /** Why the distribution's etcd may be in use; undefined when it is standalone and empty. */
 async function findUse(): Promise<string | undefined> {
   try {
     const { members } = await callGateway(DEFAULT_ETCD, '/v3/cluster/member/list', {});
     if (members?.length !== 1) return 'has peers of its own';
-    const { count = '0' } = await callGateway(DEFAULT_ETCD, '/v3/kv/range', ALL_KEYS);
-    if (count !== '0') return 'has data';
+    if ((await countKeys(DEFAULT_ETCD, 'serializable')) > 0) return 'has data';
   } catch {
     return `may have data: it cannot be read at ${DEFAULT_ETCD.url}`;
   }
