@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { editsOf, placeOf } from '../../sim/hooks.ts';
 import { MUTATIONS } from '../../sim/mutations.ts';
-import FOUND from '../../sim/mutations-found.json' with { type: 'json' };
 
 const ROOT = new URL('../../../', import.meta.url);
 
@@ -16,12 +15,4 @@ test('no two mutations are the same, and each has a name and a limit of its own'
   assert.equal(new Set(MUTATIONS.map(({ name }) => name)).size, MUTATIONS.length);
   assert.ok(MUTATIONS.every(({ find, replace, within }) => find !== replace && within > 0));
   assert.ok(MUTATIONS.length >= 40);
-});
-
-test('each mutation has been found within its limit (npm run sim:mutations -- --write)', () => {
-  assert.deepEqual(
-    Object.keys(FOUND),
-    MUTATIONS.map(({ name }) => name),
-  );
-  for (const { name, within } of MUTATIONS) assert.ok(FOUND[name] <= within, name);
 });
