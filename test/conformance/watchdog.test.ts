@@ -1,4 +1,5 @@
 // The watchdog of the packed binary: the process that kills a helper which is frozen past its deadline.
+// test/fault has the scenarios helper-frozen, watchdog-killed and no-bash.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
@@ -30,28 +31,6 @@ async function livesOn(bench, holder) {
 void describe('the watchdog', () => {
   const cluster = EtcdCluster.forSuite();
 
-  test('a helper that is frozen for three TTL is killed before its lease ends, and the next one holds after that [real time]', async () => {
-    await using bench = await LockBench.make(cluster, { lock_ttl: TTL_S });
-    const holder = await bench.hold();
-    const lease = (await bench.key())?.leaseHex ?? '';
-    const watchdog = await watchdogOf(holder);
-    const frozenAtMs = performance.now();
-    holder.signal('SIGSTOP');
-    await holder.endOfFile(TTL_S * 1_000);
-    assert.ok((await cluster.leases()).includes(lease), 'the lease lives on when CTDB sees end of file');
-    assert.equal((await holder.exited()).signal, 'SIGKILL');
-    await waitFor('the watchdog is gone', () => processState(watchdog) === undefined);
-    // The parent is not there to tell of the freeze: CTDB would elect, and the dead neighbor is found out.
-    const next = await bench.hold();
-    assert.ok((next.answeredAtMs ?? 0) > (holder.endOfFileAtMs ?? Infinity));
-    await waitFor('three TTL are over', () => performance.now() - frozenAtMs > 3_000 * TTL_S, {
-      withinMs: 4_000 * TTL_S,
-    });
-    assert.deepEqual([holder.bytes, next.endOfFileAtMs], ['0', undefined]);
-    await next.release();
-    assert.deepEqual(await bench.leftovers(), []);
-  });
-
   test('it goes with the helper, whichever way that ends, and leaves no zombie', async () => {
     await using bench = await LockBench.make(cluster);
     for (const signal of ['SIGTERM', 'SIGKILL']) {
@@ -65,22 +44,13 @@ void describe('the watchdog', () => {
     }
   });
 
-  test('killed, it is no zombie, and no reason to let go', async () => {
-    await using bench = await LockBench.make(cluster);
-    const holder = await bench.hold();
-    const watchdog = await watchdogOf(holder);
-    process.kill(watchdog, 'SIGKILL');
-    await waitFor('the watchdog was reaped', () => processState(watchdog) === undefined);
-    await livesOn(bench, holder);
-    assert.match(holder.stderr, /^.*SIGKILL.* \[warn-watchdog\]\n$/);
-  });
-
-  test('killed, there is another one at once: a helper that is frozen after that is killed too [real time]', async () => {
+  test('killed, it is no zombie, and there is another one at once: a helper that is frozen after that is killed too [real time]', async () => {
     await using bench = await LockBench.make(cluster, { lock_ttl: TTL_S });
     const holder = await bench.hold();
     const lease = (await bench.key())?.leaseHex ?? '';
     const first = await watchdogOf(holder);
     process.kill(first, 'SIGKILL');
+    await waitFor('the watchdog was reaped', () => processState(first) === undefined);
     const another = (pid) => pid !== first && isRunning(pid);
     await waitFor('another watchdog', () => childrenOf(holder.pid).find(another));
     holder.signal('SIGSTOP');
@@ -109,9 +79,9 @@ void describe('the watchdog', () => {
     assert.match(await waitFor('a line', () => holder.stderr), /^.* \[lost-watchdog\]\n$/);
   });
 
-  const noBash = (bash) => async () => {
+  test('a bash that ends at once: one warning, and the lock is held', async () => {
     // Whatever else in a PATH is written in bash is not what this is about.
-    const wrap = inOwnMounts(`mount --bind ${bash} /bin/bash && PATH=/usr/bin:/bin`);
+    const wrap = inOwnMounts('mount --bind /bin/false /bin/bash && PATH=/usr/bin:/bin');
     await using bench = await LockBench.make(cluster, {}, wrap);
     const holder = await bench.hold();
     // The shell that looks for ctdb ends by itself.
@@ -119,9 +89,7 @@ void describe('the watchdog', () => {
     await livesOn(bench, holder);
     assert.equal(holder.stderrLines.length, 1, holder.stderr);
     assert.match(holder.stderr.trimEnd(), WARNING);
-  };
-  test('no bash: one warning, and the lock is held', noBash('/dev/null'));
-  test('a bash that ends at once: the same', noBash('/bin/false'));
+  });
 
   test('no descriptor left for its pipe: one warning, and the lock is held [real time]', async () => {
     await using proxy = await TcpProxy.start(cluster.hosts);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { describe, test } from 'node:test';
 import { ETCD_RELEASES, EtcdCluster, etcdPackageVersion } from '../support/etcd-cluster.ts';
+import { DEFAULT_RELEASE } from '../support/etcd-programs.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { monotonicMs } from '../support/mutex-parent.ts';
 import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
@@ -37,6 +38,9 @@ void describe('the lock', { concurrency: true }, () => {
         assert.deepEqual([node, host, pid, ttl, refresh], [hostname(), hostname(), holder.pid, 12, 3]);
         await holder.release();
       });
+
+      // `npm run faults` has the rest as scenarios, and runs them on the default release.
+      if (release === DEFAULT_RELEASE) return;
 
       for (const [what, end] of [
         ['a deleted key', (bench) => ['del', '--prefix', bench.directory]],
