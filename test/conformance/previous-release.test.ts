@@ -11,7 +11,7 @@ import { codeOf, namedIn } from '../support/identifiers.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { RELEASES } from '../support/previous-release.ts';
-import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
+import { run, runChecked, spawnTied, temporaryDirectory } from '../support/processes.ts';
 
 function assertNoneGone(old, present) {
   assert.notEqual(old.length, 0);
@@ -128,6 +128,12 @@ function compareWith(release) {
 
     await cluster.etcdctl(['put', `${bench.directory}waiting`, 'x']);
     await compareJson('status');
+    // The metric of the fence is there only beside a process that is called ctdbd.
+    using ctdbd = spawnTied(join(await bench.script('ctdbd', 'read -r _'), 'ctdbd'), []);
+    await bench.script(
+      'ctdb',
+      `case "$*" in *getpid) echo ${ctdbd.pid} ;; *leader | *pnn) echo 5 ;; *) exit 1 ;; esac`,
+    );
     const [old, present] = (await outputsOf(['status', '--openmetrics'], env)).map(seriesOf);
     assertNoneGone(old, present);
     assertNoneGone(codeOf('docs/*.md', release.tree).match(/(?<=^\| `)ctdb_etcd_lock_\w+/gm), present);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { makeSite } from '../support/join-network.ts';
-import { PREVIOUS } from '../support/previous-release.ts';
+import { RELEASE_1_2 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 
 const THREE = ['fs1=10.0.0.1', 'fs2=10.0.0.2', 'fs3=10.0.0.3'];
@@ -144,9 +144,9 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
     assert.match(await fs1.run(fs1.join), /update \S+client.pem/);
   });
 
-  test('a cluster of release 1.2 carries on, and gets the mends', { skip: PREVIOUS.lacking }, async () => {
+  test('a cluster of release 1.2 carries on, and gets the mends', { skip: RELEASE_1_2.lacking }, async () => {
     const list = ['fs1=fd00::1', 'fs2=fd00::2', 'fs3=fd00::3'];
-    const previous = await PREVIOUS.build();
+    const previous = await RELEASE_1_2.build();
     using site = await makeSite();
     const nodes = await addNodes(site, list);
     const [fs1, fs2, fs3] = nodes;
@@ -179,12 +179,12 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
 
   test(
     'a node that only release 1.2 has joined does not start a second history',
-    { skip: PREVIOUS.lacking },
+    { skip: RELEASE_1_2.lacking },
     async () => {
       using site = await makeSite();
       await site.init(...THREE);
       const fs1 = await site.addNode('fs1', '10.0.0.1');
-      await fs1.run(fs1.join.replace('ctdb_etcd_lock', await PREVIOUS.build()));
+      await fs1.run(fs1.join.replace('ctdb_etcd_lock', await RELEASE_1_2.build()));
       await fs1.stopMember();
       await fs1.run(LOSE_DATA);
       await assertRefused(fs1, 'join-quorum');

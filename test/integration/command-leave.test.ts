@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { makeSandbox } from '../support/join-sandbox.ts';
-import { PREVIOUS } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_2 } from '../support/previous-release.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 const LEAVE = 'ctdb_etcd_lock leave';
@@ -97,13 +97,14 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.deepEqual(await stateOf(node), site);
   });
 
-  for (const [what, setUp, list, isJoinedAgain] of [
-    ['a bare node', 'true', 'fs1=10.0.0.1', false],
-    ['a site', SITE, WITHOUT_MEMBER, false],
-    ['a site that has joined again since', SITE, WITHOUT_MEMBER, true],
+  for (const [release, what, setUp, list, isJoinedAgain] of [
+    [RELEASE_1_2, 'a bare node', 'true', 'fs1=10.0.0.1', false],
+    [RELEASE_1_2, 'a site', SITE, WITHOUT_MEMBER, false],
+    [RELEASE_1_2, 'a site that has joined again since', SITE, WITHOUT_MEMBER, true],
+    [PREVIOUS, 'a site', SITE, WITHOUT_MEMBER, false],
   ])
-    test(`undoes the join of the previous release on ${what}`, { skip: PREVIOUS.lacking }, async () => {
-      const program = await PREVIOUS.build();
+    test(`undoes the join of release ${release.version} on ${what}`, { skip: release.lacking }, async () => {
+      const program = await release.build();
       using node = await makeSandbox('10.0.0.1');
       await node.run(setUp);
       const original = await stateOf(node);

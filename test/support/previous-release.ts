@@ -50,10 +50,14 @@ class Release {
   }
 }
 
+/** The last release with set-up format 1, which has no journal. */
+export const RELEASE_1_2 = new Release('1.2.0', 'd30c17b5285ec398dad9317414ebe43217da9077');
+
 /** The releases that this one has to share a lock with, oldest first. */
 export const RELEASES = [
   new Release('1.1.0', 'b9708192793047c67bdba1890585b347d020d059'),
-  new Release('1.2.0', 'd30c17b5285ec398dad9317414ebe43217da9077'),
+  RELEASE_1_2,
+  new Release('1.3.0', '293ad038262360715674ea95f88b6465640eff2f'),
 ];
 
 /** The latest of them. */

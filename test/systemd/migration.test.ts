@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
-import { PREVIOUS } from '../support/previous-release.ts';
+import { RELEASE_1_2 } from '../support/previous-release.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 import { Machine } from './machine.ts';
 
@@ -185,9 +185,9 @@ describe('a cluster with a lock file', () => {
       assert.equal(readFileSync(join(storage, `${number}`), 'utf8'), `${number}\n`);
   });
 
-  describe('that the previous release has joined', { skip: PREVIOUS.lacking }, () => {
+  describe('that release 1.2 has joined', { skip: RELEASE_1_2.lacking }, () => {
     before(async () => {
-      const program = await PREVIOUS.build();
+      const program = await RELEASE_1_2.build();
       for (const node of nodes) node.receive(program);
       await onAll(`${INSTALL}; systemctl stop ctdb`);
       await init('./ctdb_etcd_lock', 'old');
