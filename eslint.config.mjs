@@ -38,7 +38,7 @@ export default tseslint.config(
     files: ['test/**/*.ts', '**/*.mjs', '**/*.cjs', '**/*.js'],
     languageOptions: { parser: tseslint.parser, globals: globals.node },
   },
-  // The lanes of `npm test`: see test/support/real-time.ts. Most times in unit tests come from a fake clock.
+  // The lanes of test/run.sh: see test/support/real-time.ts. Most times in unit tests come from a fake clock.
   {
     files: ['test/unit/**/*.ts'],
     rules: { 'no-restricted-syntax': ['error', limitOn(CLOCK), TIMED_SUBTEST] },

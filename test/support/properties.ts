@@ -1,4 +1,4 @@
-// Every run of `npm test` tries a property on the same values: what it says is about the change, not about its luck.
+// Every run of the tests tries a property on the same values: what it says is about the change, not about its luck.
 // New values are sought by `npm run fuzz:properties`; a failure names its seed, which PROPERTY_SEED repeats.
 const seed = process.env['PROPERTY_SEED'] ?? '1';
 
