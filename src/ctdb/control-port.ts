@@ -36,8 +36,8 @@ export interface DaemonState {
   readonly publicAddresses: readonly string[];
 }
 
-/** `stopped`: banned or stopped for some time to come. `waiting`: serves nothing yet, but the next recovery can change that. */
-export type Standing = 'stopped' | 'waiting' | 'serving';
+/** `inactive`: banned or stopped for some time to come. `waiting`: serves nothing yet, but the next recovery can change that. */
+export type Standing = 'inactive' | 'waiting' | 'serving';
 
 /** Messages among the fences, and from `handover` to them. Other releases read them too: add fields, change none. */
 export type Note =

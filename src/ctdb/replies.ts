@@ -62,6 +62,13 @@ export function vnnMapOf(data: Buffer): { isRecovered: boolean; vnnMap: number[]
   };
 }
 
+// In a note, `inactive` has the name that release 1.3.0 knows.
+const INACTIVE = 'stopped';
+
+export function textOfNote(note: Note): string {
+  return JSON.stringify(note, (_, value: unknown) => (value === 'inactive' ? INACTIVE : value));
+}
+
 /** Undefined for a kind of note that a later release has added. */
 export function noteOf(data: Buffer): Note | undefined {
   let note: Partial<Record<string, unknown>>;
@@ -76,8 +83,8 @@ export function noteOf(data: Buffer): Note | undefined {
   if (kind !== 'standing' && kind !== 'handover') return undefined;
   const isWhole =
     kind === 'standing'
-      ? areNumbers([pnn], note['for']) && ['stopped', 'waiting', 'serving'].includes(standing as string)
+      ? areNumbers([pnn], note['for']) && [INACTIVE, 'waiting', 'serving'].includes(standing as string)
       : areNumbers([from, timeoutMs], to, off);
   if (!isWhole) throw new ProtocolError(`a note of the kind ${kind} is incomplete`);
-  return note as unknown as Note;
+  return (standing === INACTIVE ? { ...note, standing: 'inactive' } : note) as unknown as Note;
 }

@@ -17,8 +17,7 @@ export interface LockView {
     readonly record: HolderRecord | null;
     /** It has taken or renewed the lock after this instant; undefined while that is not seen. */
     readonly renewedAfterMs: number | undefined;
-    /** It has missed a renewal. */
-    readonly isIdle: boolean;
+    readonly hasMissedRenewal: boolean;
   };
 }
 
@@ -43,7 +42,7 @@ export class RenewalDetector {
   #record: HolderRecord | null = null;
   #renewedAfterMs: number | undefined;
   /** Since when a renewal would have been seen. */
-  #idleSinceMs = 0;
+  #watchedSinceMs = 0;
 
   add(sample: LockSample): LockView {
     const { sentAtMs, holder } = sample;
@@ -59,14 +58,15 @@ export class RenewalDetector {
     if (holder === null) return { sentAtMs };
     // Another program than a helper leads no CTDB.
     const record = this.#record;
-    const isIdle = record === null || sentAtMs - this.#idleSinceMs >= record.refreshMs + RENEWAL_SHOWS_MS;
-    if (isIdle) this.#renewedAfterMs = undefined;
-    return { sentAtMs, holder: { record, renewedAfterMs: this.#renewedAfterMs, isIdle } };
+    const hasMissedRenewal =
+      record === null || sentAtMs - this.#watchedSinceMs >= record.refreshMs + RENEWAL_SHOWS_MS;
+    if (hasMissedRenewal) this.#renewedAfterMs = undefined;
+    return { sentAtMs, holder: { record, renewedAfterMs: this.#renewedAfterMs, hasMissedRenewal } };
   }
 
   #restart(sample: LockSample, renewedAfterMs: number | undefined): void {
     this.#baseline = sample;
-    this.#idleSinceMs = sample.receivedAtMs;
+    this.#watchedSinceMs = sample.receivedAtMs;
     this.#renewedAfterMs = renewedAfterMs;
   }
 }

@@ -2,13 +2,14 @@
 import type { Disposer } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Daemon, DaemonListener, DaemonState, Note, Standing } from '../ctdb/control-port.ts';
+import { type Facts, isLost } from './facts.ts';
 import { LeaderCare } from './leader-care.ts';
 import type { LockView } from './lock-watch.ts';
 import type { Machine } from './machine.ts';
 import { Observer } from './observer.ts';
-import { type Cause, decide, type Facts, isLost, type Verdict } from './rule.ts';
+import { type Cause, decide, type Verdict } from './rule.ts';
 import { Stop } from './stop.ts';
-import { BAN_S, limitsOf, PING_MS, QUIET_MS, RENEW_MS, STEP_MS } from './timing.ts';
+import { BAN_S, PING_MS, QUIET_MS, RENEW_MS, STEP_MS } from './timing.ts';
 
 export interface FenceTools {
   readonly daemon: Daemon;
@@ -28,13 +29,6 @@ const BECAUSE: Record<Cause, string> = {
   'fence-half-cut': 'that side still reaches other nodes and goes on serving',
   'fence-no-lock': 'nobody holds the cluster lock',
 };
-
-// The tunables of a ctdbd that has never answered are unknown. This is the keepalive of the fast profile.
-const ASSUMED_LIMITS = limitsOf(6_000);
-
-/** Before its first recovery a node has served nothing. A ctdbd that hangs may have had it since its last answer. */
-const isIdle = ({ runState, isRecovered, banS }: DaemonState): boolean =>
-  runState === 'starting' && !isRecovered && banS === 0;
 
 export class Fence implements DaemonListener {
   readonly #tools: FenceTools;
@@ -65,29 +59,22 @@ export class Fence implements DaemonListener {
   step(): void {
     const observer = this.#observer;
     const nowMs = this.#tools.now();
-    const { state } = observer;
-    const limits = state === undefined ? ASSUMED_LIMITS : limitsOf(state.deadMs);
+    const { state, limits } = observer;
     const silentMs = observer.silentMs(nowMs);
-    if (this.#stop.isUnfinished || nowMs - this.#askedAtMs >= PING_MS - STEP_MS / 2) this.#ask();
+    if (this.#stop.phase === 'freezing' || nowMs - this.#askedAtMs >= PING_MS - STEP_MS / 2) this.#ask();
     if (state?.nodes.length !== 1) this.#leaderCare.step(silentMs, limits);
 
     const isCalm = silentMs < QUIET_MS && observer.quietNodes(nowMs).length === 0;
-    if (state === undefined) this.#follow(silentMs >= limits.patienceMs ? 'fence-ctdbd' : 'serve');
-    else if (isCalm || (isIdle(state) && silentMs < limits.patienceMs)) {
-      this.close();
-      this.#follow('serve');
-    } else {
-      if (this.#stopWatching === undefined) observer.resetLock();
-      this.#stopWatching ??= this.#tools.watchLock(observer.onLock.bind(observer));
-      const facts = observer.facts(state, nowMs);
-      // When all nodes shut down, they and etcd go one by one, which is no reason to stop early. A cut is: smbd stops last.
-      const isExcused =
-        state.runState === 'shutdown' && facts.peers.every((peer) => peer.silentMs < limits.patienceMs);
-      this.#follow(isExcused ? 'serve' : decide(facts), facts);
-      if (this.#hasCause && silentMs >= limits.marginMs / 2) this.#stop.withoutCtdbd(state);
-      // CTDB before 4.16 takes the lock only inside a recovery, so none can be deferred there.
-      if (this.#verdict === 'no-holder' && this.#leaderCare.hasBroadcasts) this.#stop.deferRecovery();
+    if (isCalm || state === undefined || observer.stage === 'new') this.close();
+    else if (this.#stopWatching === undefined) {
+      observer.resetLock();
+      this.#stopWatching = this.#tools.watchLock(observer.onLock.bind(observer));
     }
+    this.#follow(observer.facts(nowMs));
+    if (state !== undefined && this.#hasCause && silentMs >= limits.marginMs / 2)
+      this.#stop.withoutCtdbd(state);
+    // CTDB before 4.16 takes the lock only inside a recovery, so none can be deferred there.
+    if (this.#verdict === 'no-holder' && this.#leaderCare.hasBroadcasts) this.#stop.deferRecovery();
   }
 
   /** Stops reading etcd. */
@@ -124,13 +111,14 @@ export class Fence implements DaemonListener {
 
   /** With a cause, the ban is ahead of the note in ctdbd's socket, also if the state does not show it yet. */
   #standing({ isRecovered, runState, isStopped, banS, mayBan }: DaemonState): Standing {
-    if (isStopped || banS > BAN_S || (mayBan && this.#hasCause)) return 'stopped';
-    const isServing = isRecovered && runState === 'running' && !(mayBan && this.#stop.isStopped);
+    if (isStopped || banS > BAN_S || (mayBan && this.#hasCause)) return 'inactive';
+    const isServing = isRecovered && runState === 'running' && !(mayBan && this.#stop.isFenced);
     return isServing ? 'serving' : 'waiting';
   }
 
-  #follow(verdict: Verdict, facts?: Facts): void {
+  #follow(facts: Facts): void {
     const { now, log, readIsEnabled } = this.#tools;
+    const verdict = decide(facts);
     if (verdict !== this.#verdict)
       log.detail('info-fence', () => `Fence: ${verdict}, from ${JSON.stringify(facts)}`);
     this.#verdict = verdict;
@@ -148,13 +136,13 @@ export class Fence implements DaemonListener {
     }
   }
 
-  #begin(cause: Cause, facts: Facts | undefined): void {
+  #begin(cause: Cause, facts: Facts): void {
     const { log } = this.#tools;
-    const wasStopped = this.#stop.isStopped;
+    const wasFenced = this.#stop.isFenced;
     this.#stop.begin(cause === 'fence-ctdbd' ? this.#observer.state : undefined);
     this.#ask();
-    if (wasStopped) return;
-    const lost = facts?.peers.filter((peer) => isLost(peer, facts.limits)).map(({ pnn }) => pnn) ?? [];
+    if (wasFenced) return;
+    const lost = facts.peers.filter((peer) => isLost(peer, facts.limits)).map(({ pnn }) => pnn);
     const nodes =
       lost.length === 0 ? 'the other nodes' : `node${lost.length === 1 ? '' : 's'} ${lost.join(', ')}`;
     log.error(

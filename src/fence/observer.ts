@@ -1,25 +1,22 @@
 /** Pings the nodes, keeps what ctdbd and etcd have said and when, and makes the facts for the rule from it. */
 import type { Daemon, DaemonState, Standing } from '../ctdb/control-port.ts';
 import { nodeOfHolder } from '../ctdb/holder-node.ts';
+import type { Facts, Holder, Self } from './facts.ts';
+import { Link } from './link.ts';
 import type { LockView } from './lock-watch.ts';
-import type { Facts, Holder, Peer } from './rule.ts';
-import { limitsOf, NEWS_MS, QUIET_MS } from './timing.ts';
+import { type Limits, limitsOf, NEWS_MS } from './timing.ts';
 
 // A fence that has just started does not know for how long a node has been silent, so its first ping gets only this long.
 const FIRST_PING_MS = 1_250;
 
-// After ctdbd has exited, its holder can renew and its notes can be under way for this long.
-const EXIT_MS = 1_000;
+// The tunables of a ctdbd that has never answered are unknown. This is the keepalive of the fast profile.
+const ASSUMED_LIMITS = limitsOf(6_000);
 
-interface Link {
-  /**
-   * When the pings without an answer were sent. Silence counts from the first of them. A fence that stalls sends none, so
-   * it does not take its own stall for the silence of others.
-   */
-  unanswered: number[];
-  /** Set while CTDB has the node as disconnected. `afterMs`: only what happens later shows that the node lives. */
-  givenUp?: { readonly silentMs: number; readonly afterMs: number } | undefined;
-  note?: { readonly standing: Standing; readonly atMs: number };
+/** A banned node has no recovery either, but may have served before its ban. */
+function stageOf(state: DaemonState | undefined): Self['stage'] {
+  if (state === undefined) return 'unknown';
+  if (state.runState !== 'starting') return state.runState;
+  return state.isRecovered || state.banS > 0 ? 'running' : 'new';
 }
 
 export class Observer {
@@ -27,6 +24,7 @@ export class Observer {
   readonly #now: () => number;
   #links = new Map<number, Link>();
   #state: DaemonState | undefined;
+  #limits = ASSUMED_LIMITS;
   /** Since when the local ctdbd owes its state. */
   #askedAtMs: number | undefined;
   #lock: LockView | undefined;
@@ -45,6 +43,14 @@ export class Observer {
     return this.#state;
   }
 
+  get stage(): Self['stage'] {
+    return stageOf(this.#state);
+  }
+
+  get limits(): Limits {
+    return this.#limits;
+  }
+
   /** For how long the local ctdbd has owed an answer. */
   silentMs(nowMs: number): number {
     return nowMs - (this.#askedAtMs ?? nowMs);
@@ -57,7 +63,7 @@ export class Observer {
       const isFirst = this.#state === undefined;
       this.#askedAtMs = undefined;
       this.#update(state);
-      if (isFirst) this.#ping(this.#now() - Math.max(0, limitsOf(state.deadMs).patienceMs - FIRST_PING_MS));
+      if (isFirst) this.#ping(this.#now() - Math.max(0, this.#limits.patienceMs - FIRST_PING_MS));
       onState(state);
     });
     this.#askedAtMs = this.#now();
@@ -66,40 +72,29 @@ export class Observer {
 
   #ping(sentAtMs: number): void {
     for (const [pnn, link] of this.#links) {
-      if (link.givenUp !== undefined) continue;
-      link.unanswered.push(sentAtMs);
-      this.#daemon.ping(pnn, () => {
-        link.unanswered = link.unanswered.filter((atMs) => atMs > sentAtMs);
-      });
+      const onAnswer = link.onPing(sentAtMs);
+      if (onAnswer !== undefined) this.#daemon.ping(pnn, onAnswer);
     }
   }
 
   #update(state: DaemonState): void {
-    const nowMs = this.#now();
     const links = new Map<number, Link>();
+    this.#limits = limitsOf(state.deadMs);
     for (const { pnn, isDisconnected } of state.nodes) {
       if (pnn === state.pnn) continue;
-      const link = this.#links.get(pnn) ?? { unanswered: [] };
+      const link = this.#links.get(pnn) ?? new Link();
       links.set(pnn, link);
-      if (!isDisconnected) link.givenUp = undefined;
-      else if (link.givenUp === undefined) {
-        const [sinceMs = nowMs] = link.unanswered.splice(0);
-        const wasSilent = nowMs - sinceMs >= limitsOf(state.deadMs).marginMs;
-        link.givenUp = wasSilent
-          ? { silentMs: nowMs - sinceMs, afterMs: sinceMs }
-          : { silentMs: 0, afterMs: nowMs + EXIT_MS };
-      }
+      link.onState(isDisconnected, this.#limits, this.#now());
     }
     if (!state.mayLead) this.#claimsLead = false;
     this.#links = links;
     this.#state = state;
   }
 
-  /** The nodes that are given up or owe an answer. */
+  /** The nodes that CTDB has as disconnected, or that owe an answer. */
   quietNodes(nowMs: number): number[] {
     const quiet = [];
-    for (const [pnn, { givenUp, unanswered }] of this.#links)
-      if (givenUp !== undefined || nowMs - (unanswered[0] ?? nowMs) >= QUIET_MS) quiet.push(pnn);
+    for (const [pnn, link] of this.#links) if (link.quietSinceMs(nowMs) !== undefined) quiet.push(pnn);
     return quiet;
   }
 
@@ -112,8 +107,7 @@ export class Observer {
   }
 
   onStanding(pnn: number, standing: Standing): void {
-    const link = this.#links.get(pnn);
-    if (link !== undefined) link.note = { standing, atMs: this.#now() };
+    this.#links.get(pnn)?.onStanding(standing, this.#now());
   }
 
   /** Forgets the lock, because the fence starts to read it anew. */
@@ -128,51 +122,45 @@ export class Observer {
     this.#lastLeader = nodeOfHolder(view.holder?.record, this.#state?.nodes ?? [])?.pnn ?? this.#lastLeader;
   }
 
-  facts(state: DaemonState, nowMs: number): Facts {
-    const limits = limitsOf(state.deadMs);
-    const peers = [...this.#links].map(([pnn, { unanswered, givenUp, note }]): Peer => {
-      const isNews = note !== undefined && note.atMs > Math.max(nowMs - NEWS_MS, givenUp?.afterMs ?? 0);
-      return {
-        pnn,
-        silentMs: givenUp?.silentMs ?? nowMs - (unanswered[0] ?? nowMs),
-        isGivenUp: givenUp !== undefined,
-        hasVote: state.vnnMap.includes(pnn),
-        standing: isNews ? note.standing : undefined,
-      };
-    });
+  facts(nowMs: number): Facts {
+    const state = this.#state;
+    const { pnn = -1, vnnMap = [], mayLead = true } = state ?? {};
     const broadcast = this.#broadcast;
     const sender = broadcast !== undefined && nowMs - broadcast.atMs < NEWS_MS ? broadcast.pnn : undefined;
     return {
-      limits,
+      limits: this.#limits,
       self: {
-        pnn: state.pnn,
+        pnn,
+        stage: this.stage,
         silentMs: this.silentMs(nowMs),
-        hasVote: state.vnnMap.includes(state.pnn),
-        mayLead: state.mayLead,
+        hasVote: vnnMap.includes(pnn),
+        mayLead,
         claimsLead: this.#claimsLead,
-        isServing: state.isRecovered && state.runState === 'running',
+        isServing: state?.isRecovered === true && state.runState === 'running',
       },
-      peers,
-      holder: this.#holder(state, sender, nowMs),
+      peers: [...this.#links].map(([pnn, link]) => ({
+        pnn,
+        hasVote: vnnMap.includes(pnn),
+        ...link.facts(nowMs),
+      })),
+      holder: this.#holder(sender, nowMs),
       lockAgeMs: nowMs - (this.#lock?.sentAtMs ?? this.#readingSinceMs),
-      leader: state.isRecovering ? undefined : sender,
+      leader: state?.isRecovering === false ? sender : undefined,
       lastLeader: this.#lastLeader,
     };
   }
 
-  #holder({ nodes }: DaemonState, sender: number | undefined, nowMs: number): Holder | undefined {
+  #holder(sender: number | undefined, nowMs: number): Holder | undefined {
     if (this.#lock === undefined) return { pnn: undefined, isRenewing: undefined };
     const { holder } = this.#lock;
     if (holder === undefined) return undefined;
     // Helpers before 1.2.0 record no addresses, and nodes on one host share theirs. The leader's broadcast names them.
-    const pnn = nodeOfHolder(holder.record, nodes)?.pnn ?? sender;
-    if (holder.isIdle) return { pnn, isRenewing: false };
+    const pnn = nodeOfHolder(holder.record, this.#state?.nodes ?? [])?.pnn ?? sender;
+    if (holder.hasMissedRenewal) return { pnn, isRenewing: false };
     // A renewal from before its node fell silent does not tell a partition from a death.
     const links = pnn === undefined ? [...this.#links.values()] : [this.#links.get(pnn)];
-    const silentSinceMs = links
-      .map((link) => link?.givenUp?.afterMs ?? link?.unanswered[0] ?? Infinity)
-      .filter((atMs, nth) => links[nth]?.givenUp !== undefined || nowMs - atMs >= QUIET_MS);
-    const hasRenewed = (holder.renewedAfterMs ?? -Infinity) > Math.max(-Infinity, ...silentSinceMs);
+    const quietSinceMs = links.flatMap((link) => link?.quietSinceMs(nowMs) ?? []);
+    const hasRenewed = (holder.renewedAfterMs ?? -Infinity) > Math.max(-Infinity, ...quietSinceMs);
     return { pnn, isRenewing: hasRenewed || undefined };
   }
 }

@@ -12,10 +12,16 @@ interface Tools {
   readonly now: () => number;
 }
 
+/**
+ * `freezing`: a new session can still open a file, so sessions are killed again and again. `frozen`: the databases are
+ * locked, and the node waits for a recovery that takes it back.
+ */
+export type Phase = 'serving' | 'freezing' | 'frozen';
+
 export class Stop {
   readonly #tools: Tools;
-  #isStopped = false;
-  #mayHaveSessions = false;
+  #phase: Phase = 'serving';
+  /** ctdbd has not answered since the addresses were removed, and the ban was sent. */
   #hasActedAlone = false;
   #endedAtMs = -Infinity;
   #bannedAtMs = -Infinity;
@@ -25,14 +31,13 @@ export class Stop {
     this.#tools = tools;
   }
 
-  /** From `begin` until a recovery has taken the node back. */
-  get isStopped(): boolean {
-    return this.#isStopped;
+  get phase(): Phase {
+    return this.#phase;
   }
 
-  /** The sessions have to be killed once more, as soon as the databases are frozen. */
-  get isUnfinished(): boolean {
-    return this.#mayHaveSessions;
+  /** From `begin` until a recovery has taken the node back. */
+  get isFenced(): boolean {
+    return this.#phase !== 'serving';
   }
 
   /**
@@ -40,7 +45,7 @@ export class Stop {
    * @param hung the last state of ctdbd, if its silence is the cause
    */
   begin(hung?: DaemonState): void {
-    this.#isStopped = this.#mayHaveSessions = true;
+    this.#phase = 'freezing';
     if (hung === undefined) this.#endSessions();
     else {
       // The next step kills them, when the addresses are gone. A client that noticed earlier would connect again, and wait
@@ -54,12 +59,12 @@ export class Stop {
   onState(state: DaemonState, hasCause: boolean): void {
     const isBeforeBan = this.#hasActedAlone; // it was asked for before ctdbd hung
     this.#hasActedAlone = false;
-    if (state.isRecovered && state.banS === 0 && !hasCause && !isBeforeBan)
-      this.#isStopped = this.#mayHaveSessions = false;
+    if (state.isRecovered && state.banS === 0 && !hasCause && !isBeforeBan) this.#phase = 'serving';
     const isBanned = this.#ban(state, hasCause);
     // Until a ban has frozen the databases, a new session can open a file.
-    if (this.#mayHaveSessions || (hasCause && !state.isFrozen)) this.#endSessions();
-    this.#mayHaveSessions = this.#isStopped && (!state.isFrozen || (isBanned && state.banS === 0));
+    if (this.#phase === 'freezing' || (hasCause && !state.isFrozen)) this.#endSessions();
+    if (this.isFenced)
+      this.#phase = state.isFrozen && !(isBanned && state.banS === 0) ? 'frozen' : 'freezing';
   }
 
   /** For a cause while ctdbd hangs. It drops no addresses then, and finds the ban when it wakes. */
@@ -70,12 +75,12 @@ export class Stop {
   }
 
   /**
-   * A stopped node has to be able to take a free lock, because the lost nodes may be dead. If they are not, their fences need
+   * A fenced node has to be able to take a free lock, because the lost nodes may be dead. If they are not, their fences need
    * time to see the new holder before this node serves.
    */
   deferRecovery(): void {
     const { daemon, now } = this.#tools;
-    if (!this.#isStopped || now() - this.#deferredAtMs < RENEW_MS) return;
+    if (!this.isFenced || now() - this.#deferredAtMs < RENEW_MS) return;
     this.#deferredAtMs = now();
     daemon.deferRecovery(DEFER_S);
   }
@@ -101,8 +106,8 @@ export class Stop {
     const isForeign = banS > BAN_S;
     // A recovery that began before the ban still thaws the node, and only a new ban freezes it again.
     const isThawed = banS === BAN_S && state.isRecovered;
-    const isDue = banS === 0 || isThawed || now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2;
-    if (!isWanted || !state.mayBan || isForeign || !isDue) return false;
+    const needsRenewal = banS === 0 || isThawed || now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2;
+    if (!isWanted || !state.mayBan || isForeign || !needsRenewal) return false;
     if (isThawed) daemon.ban(pnn, 0);
     this.#bannedAtMs = now();
     daemon.ban(pnn, BAN_S);

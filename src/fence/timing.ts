@@ -16,7 +16,7 @@ export const ETCD_TIMEOUT_MS = 4_000;
 export const NEWS_MS = 2_500;
 
 /**
- * A ban lasts this many seconds, and is renewed after `RENEW_MS` while it has a cause. So a stopped node stays stopped for
+ * A ban lasts this many seconds, and is renewed after `RENEW_MS` while it has a cause. So a fenced node stays banned for
  * longer than any other fence needs to see the change that has ended the cause.
  */
 export const BAN_S = 6;

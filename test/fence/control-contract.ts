@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { ControlClient } from '../../src/ctdb/control.ts';
 import { waitFor } from '../support/wait.ts';
+import { stateOf } from './doubles.ts';
 
 export const PUBLIC_ADDRESSES = ['10.99.0.7', 'fd00:99::7'];
 
@@ -43,15 +44,11 @@ export async function checkControlContract(bed) {
       nodes: first.nodes.map(({ pnn, address, isDisconnected }) => [pnn, address, isDisconnected]),
       publicAddresses: first.publicAddresses.toSorted(),
     },
-    {
-      pnn: 0,
+    stateOf({
       nodes: bed.addresses.map((address, pnn) => [pnn, address, pnn === 2]),
       vnnMap: [0, 1],
       publicAddresses: PUBLIC_ADDRESSES,
-      ...{ runState: 'running', isRecovered: true, isRecovering: false, isFrozen: false, isStopped: false },
-      ...{ banS: 0, mayBan: true, mayLead: true, deadMs: 25_000, intervalMs: 5_000 },
-      hasEverRecovered: true,
-    },
+    }),
   );
 
   const answered = [];

@@ -6,9 +6,8 @@ import { SILENT_LOG } from '../../src/base/log.ts';
 import { Fence } from '../../src/fence/loop.ts';
 import { RenewalDetector } from '../../src/fence/lock-watch.ts';
 import { BAN_S, STEP_MS } from '../../src/fence/timing.ts';
+import { addressOf, stateOf } from './doubles.ts';
 import { ModelRecoverd } from './model-recoverd.ts';
-
-export const addressOf = (pnn) => `10.0.0.${pnn + 1}`;
 
 // From its first recovery until ctdbd starts smbd: RerecoveryTimeout and 3 s (`ctdb_wait_until_recovered`).
 const STARTUP_MS = 13_000;
@@ -123,21 +122,20 @@ export class ModelNode {
       address: addressOf(pnn),
       isDisconnected: !isConnected,
     }));
-    return {
+    return stateOf({
       pnn: this.pnn,
       nodes: this.#nodeMap,
       vnnMap: this.vnnMap,
       isRecovered: this.generation !== undefined,
       isRecovering: this.isRecovering,
       isFrozen: this.isFrozen,
-      isStopped: false,
+      hasEverRecovered: this.runningAtMs < Infinity,
       runState: nowMs >= this.runningAtMs ? 'running' : 'starting',
       banS: this.ban?.seconds ?? 0,
-      mayBan: true,
       mayLead: this.recoverd.mayLead,
       deadMs: profile.intervalMs * profile.limit,
-      publicAddresses: [],
-    };
+      intervalMs: profile.intervalMs,
+    });
   }
 
   /** `deliver` gets the receiving node. */

@@ -3,9 +3,8 @@
  * have lost each other do not both have a permission. Sets of nodes are bit masks.
  */
 import { decide } from '../../src/fence/rule.ts';
-import { limitsOf } from '../../src/fence/timing.ts';
+import { factsOf, LIMITS, peerOf } from './doubles.ts';
 
-const LIMITS = limitsOf(25_000);
 const has = (set, pnn) => ((set >> pnn) & 1) === 1;
 
 /** What a node with etcd can know of each true state of the lock. `leader` holds it, or did last. */
@@ -17,28 +16,19 @@ const VIEWS = {
 
 /** Whether a node can get a permission, with or without etcd. It reaches `near`, and gets the notes of `heard`. */
 function mayServe({ size, leader, lock, voters }, pnn, near, heard) {
-  const peers = Array.from({ length: size }, (_, other) => ({
-    pnn: other,
-    silentMs: has(near, other) ? 0 : LIMITS.lastMomentMs,
-    isGivenUp: false,
-    hasVote: has(voters, other),
-    standing: has(heard, other) ? 'serving' : undefined,
-  })).filter((peer) => peer.pnn !== pnn);
-  const self = {
-    pnn,
-    silentMs: 0,
-    hasVote: has(voters, pnn),
-    isServing: true,
-    mayLead: true,
-    claimsLead: false,
-  };
-  const facts = {
-    limits: LIMITS,
-    self,
+  const peers = Array.from({ length: size }, (_, other) =>
+    peerOf(other, {
+      silentMs: has(near, other) ? 0 : LIMITS.lastMomentMs,
+      hasVote: has(voters, other),
+      standing: has(heard, other) ? 'serving' : undefined,
+    }),
+  ).filter((peer) => peer.pnn !== pnn);
+  const facts = factsOf({
+    self: { pnn, hasVote: has(voters, pnn) },
     peers,
     leader: has(near, leader) ? leader : undefined,
     lastLeader: leader,
-  };
+  });
   return [0, Infinity].some((lockAgeMs) =>
     VIEWS[lock](leader).some((holder) => !decide({ ...facts, holder, lockAgeMs }).startsWith('fence-')),
   );

@@ -2,18 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fence } from '../../../src/fence/loop.ts';
 import { STEP_MS } from '../../../src/fence/timing.ts';
+import { stateOf } from '../../fence/doubles.ts';
 
-const STATE = {
-  pnn: 0,
-  nodes: [0, 1].map((pnn) => ({ pnn, isDisconnected: false })),
-  vnnMap: [0, 1],
-  isRecovered: true,
-  runState: 'running',
-  banS: 0,
-  mayBan: true,
-  deadMs: 6_000,
-  publicAddresses: ['192.0.2.1'],
-};
+const STATE = stateOf({ deadMs: 6_000, publicAddresses: ['192.0.2.1'] });
 
 /** What a fence does and logs in the first 5 s, as `[millisecond, action]`. ctdbd answers at the given times only. */
 function actionsOf(answersAtMs) {

@@ -17,7 +17,7 @@ function firstSigns(leaseAt, refreshMs = 2_000) {
     const sample = { sentAtMs: atMs, receivedAtMs: atMs + 5, holder: { key, value }, remainingMs, raftTerm };
     const { holder } = detector.add(sample);
     if (holder.renewedAfterMs !== undefined) renewedMs ??= atMs;
-    if (holder.isIdle) idleMs ??= atMs;
+    if (holder.hasMissedRenewal) idleMs ??= atMs;
   }
   return { renewedMs, idleMs };
 }
