@@ -1,11 +1,7 @@
 /** Short talks with a ctdbd over its socket, for what the tool `ctdb` cannot do or is too slow for. None rejects. */
-import type { RunCommand } from '../base/command.ts';
 import { socketOf } from './caller.ts';
 import { ControlClient } from './control.ts';
-import type { Daemon, DaemonState, Handover } from './control-port.ts';
-import { outputOf, runCtdb } from './tool.ts';
-
-const TIMEOUT_MS = 3_000;
+import type { Daemon, DaemonState } from './control-port.ts';
 
 /** Undefined when ctdbd has no socket, closes it, speaks another protocol, or has not let `talk` finish in time. */
 function withCtdbd<Result>(
@@ -60,15 +56,5 @@ export function hearLeader(ctdbdPid: number): Promise<true | undefined> {
       },
       onNote: () => undefined,
     });
-  });
-}
-
-/**
- * Tells the fences of all nodes of a handover. They log it, and turn their leader role on again if the command loses its
- * node. False when ctdbd has not taken it.
- */
-export async function announceHandover(run: RunCommand, handover: Omit<Handover, 'kind'>): Promise<boolean> {
-  return tellCtdbd(Number(outputOf(await runCtdb(run, ['getpid']))), TIMEOUT_MS, (daemon) => {
-    daemon.send('all', { kind: 'handover', ...handover, timeoutMs: Math.ceil(handover.timeoutMs) });
   });
 }

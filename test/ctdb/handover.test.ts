@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { PROFILES } from '../../src/ctdb/profiles.ts';
+import { RELEASES } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 import { Bed, SHORT } from './support/bed.ts';
 import { HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
@@ -15,6 +16,8 @@ async function handover(node, ...args) {
   const said = JSON.parse(stdout || '{}');
   return { status, ...said, id: /\[(\S+)\]$/.exec(said.error)?.[1], tookMs: performance.now() - fromMs };
 }
+
+const RELEASE_WITH_ROLES = RELEASES.find(({ version }) => version === '1.3.0');
 
 const mayLead = async (node) => (await node.ctdb('getcapabilities')).includes('LEADER: YES');
 const allMayLead = async ({ nodes }) => (await Promise.all(nodes.map(mayLead))).every(Boolean);
@@ -38,6 +41,7 @@ async function assertMoves(ctdb, test, nameOf = ({ pnn }) => String(pnn)) {
   await judge.assertTidy(target);
   await judge.awaitLine(/\[info-handover]/, [leader]);
   judge.assertNoComplaint();
+  assert.deepEqual(judge.lines(/^Start election/), []);
   assert.ok(tookMs < 10_000, `${tookMs} ms`);
 }
 
@@ -51,7 +55,7 @@ void describe('handover', () => {
 
   after(() => bed[Symbol.asyncDispose]());
 
-  void it('moves the lead to the chosen node within 10 s', (test) =>
+  void it("moves the lead to the chosen node within 10 s, without an election of CTDB's own", (test) =>
     assertMoves(ctdb, test, ({ address }) => address));
 
   void it('changes nothing when there is nothing to do, or the target or etcd is not fit', async () => {
@@ -100,43 +104,70 @@ void describe('handover', () => {
       assert.ok(ids.includes(id), id);
   });
 
-  for (const signal of ['SIGINT', 'SIGKILL'])
-    void it(`restores the roles after ${signal}`, async () => {
-      const leader = await ctdb.allOk();
-      const [here, target] = ctdb.others(leader);
-      const judge = new Judge(ctdb);
-      const running = handover(here, '--to', String(target.pnn));
-      await judge.awaitLine(/^Releasing cluster lock/, [leader]);
-      assert.equal(await mayLead(here), false);
-      sendSignal(
-        here.processes().find(({ command }) => command.startsWith(`${HELPER} handover`)).pid,
-        signal,
-      );
-      const { status, id } = await running;
-      if (signal === 'SIGINT')
-        assert.deepEqual([status, id, await allMayLead(ctdb)], [2, 'handover-interrupted', true]);
-      await waitFor('all nodes may lead', () => allMayLead(ctdb), { everyMs: 500 });
-    });
-
-  void it('--before-stop spares the stop an election, and its recovery is not put off', async () => {
+  void it('moves the lead twice in a row, although the second target has just lost an election', async () => {
     const leader = await ctdb.allOk();
+    const [first, second] = ctdb.others(leader);
     const judge = new Judge(ctdb);
+    for (const target of [first, second]) {
+      const { status, leader: pnn } = await handover(leader, '--to', String(target.pnn));
+      assert.deepEqual([status, pnn], [0, target.pnn]);
+    }
+    assert.deepEqual(judge.lines(/^Start election/), []);
+  });
+
+  void it('says that it failed when the target has no etcd, and another node leads', async () => {
+    const [here, target] = ctdb.others(await ctdb.allOk());
+    await target.cut('etcd');
+    try {
+      const { status, id } = await handover(here, '--to', String(target.pnn));
+      assert.deepEqual([status, id], [2, 'handover-failed']);
+      await waitFor(
+        'another node has the lock',
+        async () => (await bed.etcd.keys(LOCK_DIRECTORY)).length === 1,
+        { withinMs: 60_000, everyMs: 250 },
+      );
+    } finally {
+      await target.reconnect('etcd');
+    }
+    assert.notEqual(await ctdb.allOk(), target);
+  });
+
+  void it('leaves a leader behind when it is killed', async () => {
+    const leader = await ctdb.allOk();
+    const [here, target] = ctdb.others(leader);
+    const judge = new Judge(ctdb);
+    const running = handover(here, '--to', String(target.pnn));
+    await judge.awaitLine(/^Releasing cluster lock/, [leader]);
+    for (const { pid, command } of here.processes())
+      if (command.startsWith(`${HELPER} handover`)) sendSignal(pid, 'SIGKILL');
+    await running;
+    await judge.awaitLine(/^Took cluster lock/);
+    await judge.assertTidy(await ctdb.allOk());
+  });
+
+  void it('--before-stop spares the stop an election', async () => {
+    const leader = await ctdb.allOk();
     const said = await handover(leader, '--before-stop');
     assert.equal(said.state, 'moved');
-    await judge.awaitLine(/^Re-?enabling recoveries/, [ctdb.node(said.leader)], 2_000);
     const stop = new Judge(ctdb);
     await leader.ctdb('shutdown');
     assert.equal((await ctdb.allOk(ctdb.others(leader))).pnn, said.leader);
     assert.deepEqual(stop.lines(/Start election/), []);
   });
 
-  void it('--before-stop ends by itself when all nodes stop at once', async () => {
-    const stop = async (node) => {
-      const { tookMs } = await handover(node, '--before-stop');
-      await node.run('/usr/bin/ctdb', ['shutdown']);
-      assert.ok(tookMs < 25_000, `${tookMs} ms`);
-    };
-    await Promise.all(ctdb.nodes.map(stop));
+  void it('--before-stop does not fail when the last other node stops during it', async () => {
+    const running = ctdb.nodes.filter((node) => node.ctdbd() !== undefined);
+    const leader = await ctdb.allOk(running);
+    const other = running.find((node) => node !== leader);
+    const judge = new Judge(ctdb);
+    // So that it cannot take the lock first.
+    await other.cut('etcd');
+    const stopping = handover(leader, '--before-stop');
+    await judge.awaitLine(/^Releasing cluster lock/, [leader]);
+    await other.ctdb('shutdown');
+    const { status, state, tookMs } = await stopping;
+    assert.deepEqual([status, state], [0, 'unchanged']);
+    assert.ok(tookMs < 25_000, `${tookMs} ms`);
   });
 });
 
@@ -146,6 +177,36 @@ if (!SHORT) {
       await using bed = await Bed.make({ release });
       await assertMoves(bed.ctdb, test);
     });
+
+  void it('the cluster gets a leader when the target of a handover crashes', async () => {
+    await using bed = await Bed.make();
+    const { ctdb } = bed;
+    const leader = await ctdb.allOk();
+    const [here, target] = ctdb.others(leader);
+    const judge = new Judge(ctdb);
+    sendSignal(target.recoverd().pid, 'SIGSTOP');
+    const running = handover(here, '--to', String(target.pnn));
+    await judge.awaitLine(/^Releasing cluster lock/, [leader]);
+    target.killEverything();
+    const { status, id } = await running;
+    assert.deepEqual([status, id], [2, 'handover-failed']);
+    await ctdb.allOk([leader, here]);
+  });
+
+  void it('nodes of 1.3.0 and new ones hand over in both directions, by the command of each', async (test) => {
+    const old = await RELEASE_WITH_ROLES.build();
+    await using bed = await Bed.make({ binaryOf: (pnn) => (pnn === 0 ? old : undefined) });
+    const { ctdb } = bed;
+    const [oldNode, newNode] = ctdb.nodes;
+    for (const here of [newNode, oldNode])
+      for (const target of [newNode, oldNode, ctdb.node(2)]) {
+        const { status, leader, tookMs } = await handover(here, '--to', String(target.pnn));
+        test.diagnostic(`on node ${here.pnn} to node ${target.pnn}: ${Math.round(tookMs)} ms`);
+        assert.deepEqual([status, leader], [0, target.pnn]);
+        assert.equal(await ctdb.allOk(), target);
+      }
+    assert.ok(await allMayLead(ctdb));
+  });
 
   void it('the cluster has a leader again after a former one has woken from a hang', async (test) => {
     const { config: settings, ...timing } = PROFILES.fast;

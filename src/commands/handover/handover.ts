@@ -1,69 +1,85 @@
 /**
- * `handover` moves the lead to another node with CTDB's own commands. It never touches the lock: CTDB releases and takes it.
- * It tests etcd from this node only, so a target that cannot reach etcd makes it fail, and CTDB then elects another node.
+ * `handover` moves the lead to another node. It only reads the lock: CTDB releases and takes it. It tests etcd from this
+ * node only, so a target that cannot reach etcd makes it fail, and CTDB then elects another node.
  */
 import type { Diagnostic } from '../../base/diagnostic.ts';
-import { DiagnosticError, SetupError } from '../../base/errors.ts';
+import { DiagnosticError, EtcdError, SetupError } from '../../base/errors.ts';
 import { type Args, choiceOf, COMMANDS } from '../../cli/table.ts';
-import { announceHandover } from '../../ctdb/announce.ts';
-import { readCtdbConf } from '../../ctdb/conf.ts';
+import { tellCtdbd } from '../../ctdb/announce.ts';
 import { isDown } from '../../ctdb/daemon.ts';
-import { restoreRolesOnDeath } from '../../ctdb/leader-role.ts';
 import { ctdbLeader, ownPnn } from '../../ctdb/leader.ts';
-import { PROFILES } from '../../ctdb/profiles.ts';
-import { COMMAND_TIMEOUT_MS, findLock } from '../../inspect/lock.ts';
+import { outputOf, runCtdb } from '../../ctdb/tool.ts';
+import { catchEtcdError } from '../../inspect/call.ts';
+import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
 import { newLeaseId } from '../../lock/lease-id.ts';
 import { lockPlace } from '../../lock/lock-key.ts';
 import { type CommandContext, type CommandStatus, failureLine, warnOn } from '../context.ts';
-import { longestMoveMs, moveLead, untilReadyForStop } from './move.ts';
-import { type Plan, planHandover, withoutCtdbd } from './plan.ts';
+import { moveLead, type MoveTools } from './move.ts';
+import { planHandover, withoutCtdbd } from './plan.ts';
 import { pnnOfTarget } from './target.ts';
 
 type Options = Args<'handover'>['options'];
 
 const EXIT_STATUS = { moved: 0, unchanged: 0, refused: 1, failed: 2 } as const;
 
+const TELL_MS = 3_000;
+const READ_MS = 1_000;
+
 interface Outcome {
   readonly state: keyof typeof EXIT_STATUS;
   readonly previousLeader?: number;
   readonly leader?: number;
   readonly failure?: Diagnostic;
+  /** The result for people, unless it is only a failure. */
+  readonly text?: string;
 }
 
-/** @throws {DiagnosticError} unless a helper could take the lock once it is released */
-async function checkEtcd(options: Options, context: CommandContext): Promise<void> {
-  const { members, directory } = await findLock(choiceOf(options), context, warnOn(context));
-  try {
-    const leaseId = newLeaseId();
-    const { key } = lockPlace(directory, leaseId);
-    const deadlineMs = context.clock.now() + COMMAND_TIMEOUT_MS;
-    // A holder keeps its lock in a full etcd, but nobody could take it again.
-    await members.call((member, call) => member.rehearse(directory, key, leaseId, call), deadlineMs);
-    const { keys } = await members.call((member, call) => member.readDirectory(directory, call), deadlineMs);
-    if (keys.length === 0)
-      throw new SetupError(
-        'handover-lock',
-        `CTDB's leader does not hold ${directory}`,
-        'run ctdb_etcd_lock check',
-      );
-    if (keys.length > 1)
-      throw new SetupError(
-        'handover-lock',
-        'another program waits for the lock and would get it',
-        'see ctdb_etcd_lock status',
-      );
-  } finally {
-    members.close();
-  }
+/**
+ * @returns the holder's key
+ * @throws {DiagnosticError} unless a helper could take the lock once it is released
+ */
+async function checkEtcd({ members, directory }: Lock, { clock }: CommandContext): Promise<string> {
+  const leaseId = newLeaseId();
+  const { key } = lockPlace(directory, leaseId);
+  const deadlineMs = clock.now() + COMMAND_TIMEOUT_MS;
+  // A holder keeps its lock in a full etcd, but nobody could take it again.
+  await members.call((member, call) => member.rehearse(directory, key, leaseId, call), deadlineMs);
+  const { keys } = await members.call((member, call) => member.readDirectory(directory, call), deadlineMs);
+  const [holder, next] = keys;
+  if (holder === undefined)
+    throw new SetupError(
+      'handover-lock',
+      `CTDB's leader does not hold ${directory}`,
+      'run ctdb_etcd_lock check',
+    );
+  if (next !== undefined)
+    throw new SetupError(
+      'handover-lock',
+      'another program waits for the lock and would get it',
+      'see ctdb_etcd_lock status',
+    );
+  return holder.key;
 }
 
-/** Runs both tests side by side. What is wrong with CTDB comes first, because it can explain a lock that is free. */
-async function preflight(to: number | undefined, options: Options, context: CommandContext): Promise<Plan> {
-  const plan = planHandover(to, context);
-  const etcd = checkEtcd(options, context);
-  await Promise.allSettled([plan, etcd]);
-  if ((await plan).leader !== to) await etcd;
-  return plan;
+async function moveTools(
+  { members, directory }: Lock,
+  oldKey: string,
+  context: CommandContext,
+): Promise<MoveTools> {
+  const ctdbdPid = Number(outputOf(await runCtdb(context.run, ['getpid'])));
+  return {
+    ...context,
+    tell: (send) => tellCtdbd(ctdbdPid, TELL_MS, send),
+    readLock: async () => {
+      const found = await members
+        .call((member, call) => member.readDirectory(directory, call), context.clock.now() + READ_MS)
+        .catch(catchEtcdError);
+      if (found instanceof EtcdError) return 'unknown';
+      const [holder] = found.keys;
+      if (holder === undefined) return 'free';
+      return holder.key === oldKey ? 'kept' : 'taken';
+    },
+  };
 }
 
 /** @throws {SetupError} when that cannot be found out */
@@ -74,42 +90,39 @@ async function leadsHere({ run }: CommandContext): Promise<boolean> {
 }
 
 async function handOver(options: Options, context: CommandContext): Promise<Outcome> {
-  if (options['before-stop'] && !(await leadsHere(context))) return { state: 'unchanged' };
+  if (options['before-stop'] && !(await leadsHere(context)))
+    return { state: 'unchanged', text: 'This node is not the leader, nothing to hand over' };
   const to = typeof options.to === 'string' ? await pnnOfTarget(options.to, context) : options.to;
-  const [plan, conf] = await Promise.all([
-    preflight(to, options, context),
-    readCtdbConf(context.run, context.env),
-  ]);
-  const previousLeader = plan.leader;
-  if (plan.leader === to) return { state: 'unchanged', previousLeader, leader: plan.leader };
-
-  const progress = (line: string): void => {
-    if (!options.json) context.err.write(`${line}\n`);
-  };
-  const { leaderTimeoutS = PROFILES.default.leaderTimeoutS } = conf;
-  progress(
-    `Moving the lead from node ${plan.leader} to node ${plan.targets.join(' or ')}; CTDB elects in ${leaderTimeoutS} s`,
-  );
-  const leaderTimeoutMs = leaderTimeoutS * 1_000;
-  const off = [...plan.bystanders, plan.leader];
-  // The shell outlives this process, and the fences outlive this node.
-  const dismiss = restoreRolesOnDeath(off, context.env);
-  const note = { from: plan.leader, to: plan.targets, timeoutMs: longestMoveMs(leaderTimeoutMs) };
-  if (!(await announceHandover(context.run, { ...note, off })))
-    progress('The fences could not be told: if this node fails now, run ctdb setleaderrole on on the others');
-  const result = await moveLead(plan, leaderTimeoutMs, context);
-  dismiss();
-  if (result.failure?.id !== 'handover-role') await announceHandover(context.run, { ...note, off: [] });
-  if (options['before-stop'] && result.leader !== undefined) {
-    progress(`Waiting until node ${result.leader} is ready for another recovery`);
-    await untilReadyForStop(result.leader, context);
+  const planned = planHandover(to, context);
+  const lock = findLock(choiceOf(options), context, warnOn(context));
+  const tools = lock.then(async (found) => moveTools(found, await checkEtcd(found, context), context));
+  const [, found] = await Promise.allSettled([planned, lock, tools]);
+  try {
+    // What is wrong with CTDB comes first, because it can explain a lock that is free.
+    const plan = await planned;
+    const { leader: previousLeader, targets, nameOf } = plan;
+    if (previousLeader === to)
+      return { state: 'unchanged', previousLeader, leader: to, text: `The leader is ${nameOf(to)} already` };
+    const ready = await tools;
+    if (!options.json)
+      context.err.write(`Moving the lead from ${nameOf(previousLeader)} to ${nameOf(targets[0])}\n`);
+    const { isAlone, ...result } = await moveLead(plan, ready);
+    if (options['before-stop'] && to === undefined && isAlone === true)
+      return { state: 'unchanged', previousLeader, text: 'The other nodes stop too, nothing to hand over' };
+    return {
+      state: result.failure === undefined ? 'moved' : 'failed',
+      previousLeader,
+      ...result,
+      ...(result.leader === undefined ? {} : { text: `The leader is ${nameOf(result.leader)} now` }),
+    };
+  } finally {
+    if (found.status === 'fulfilled') found.value.members.close();
   }
-  return { state: result.failure === undefined ? 'moved' : 'failed', previousLeader, ...result };
 }
 
 export async function run({ options }: Args<'handover'>, context: CommandContext): Promise<CommandStatus> {
   const { out, err } = context;
-  const { state, previousLeader, leader, failure } = await handOver(options, context).catch(
+  const { state, previousLeader, leader, failure, text } = await handOver(options, context).catch(
     (error: unknown): Outcome => {
       if (error instanceof DiagnosticError) return { state: 'refused', failure: error };
       throw error;
@@ -122,8 +135,6 @@ export async function run({ options }: Args<'handover'>, context: CommandContext
     out.write(
       `${JSON.stringify({ state, previous_leader: previousLeader ?? null, leader: leader ?? null, error })}\n`,
     );
-  else if (leader !== undefined)
-    out.write(`Node ${leader} is the leader ${state === 'unchanged' ? 'already' : 'now'}\n`);
-  else if (state === 'unchanged') out.write('This node is not the leader, nothing to hand over\n');
+  else if (text !== undefined) out.write(`${text}\n`);
   return EXIT_STATUS[state];
 }

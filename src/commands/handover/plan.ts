@@ -7,28 +7,25 @@ import { type NodeRole, readLeaderRoles } from '../../ctdb/leader-role.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
 import { ctdbVersion, isBefore } from '../../ctdb/version.ts';
 import type { CommandContext } from '../context.ts';
+import { nodeName, readKnownNodes } from '../node-name.ts';
 import { downStateOf } from '../nodes-down.ts';
 
 export type HandoverTools = Pick<CommandContext, 'run' | 'clock' | 'interrupted'>;
 
 export interface Plan {
   readonly leader: number;
-  /** The nodes that may win the election. Just the leader when it is the node that was asked for. */
-  readonly targets: readonly number[];
-  /** The other nodes whose role is on, and that would take part in the election. */
-  readonly bystanders: readonly number[];
+  /** The nodes that are fit to lead, of which the first is asked to. Just the leader when it is the node that was asked for. */
+  readonly targets: readonly [number, ...number[]];
+  readonly nameOf: (pnn: number) => string;
 }
 
-// A recovery takes about a second, so one handover can follow another.
+// A recovery takes about a second, and an election during one would begin it anew.
 const RECOVERY_TIMEOUT_MS = 3_000;
 const RECOVERY_POLL_MS = 200;
 
 /** Waits for the end of a recovery; false when it does not come. */
-export async function untilRecovered(
-  { run, clock, interrupted }: HandoverTools,
-  timeoutMs = RECOVERY_TIMEOUT_MS,
-): Promise<boolean> {
-  const deadlineMs = clock.now() + timeoutMs;
+async function untilRecovered({ run, clock, interrupted }: HandoverTools): Promise<boolean> {
+  const deadlineMs = clock.now() + RECOVERY_TIMEOUT_MS;
   while ((await readRecoveryState(run)) !== 'normal') {
     if (clock.now() >= deadlineMs || interrupted.aborted) return false;
     await sleepUntil(clock, clock.now() + RECOVERY_POLL_MS, interrupted);
@@ -45,11 +42,15 @@ function obstacleOf(node: NodeRole): string | undefined {
   return node.mayLead === true ? undefined : 'has its leader role off';
 }
 
-function chooseTargets(others: readonly NodeRole[], to: number | undefined): number[] {
+function chooseTargets(
+  others: readonly NodeRole[],
+  to: number | undefined,
+  nameOf: Plan['nameOf'],
+): Plan['targets'] {
   const wanted = others.filter(({ pnn }) => to === undefined || pnn === to);
-  const targets = wanted.filter((node) => obstacleOf(node) === undefined).map(({ pnn }) => pnn);
-  if (targets.length > 0) return targets;
-  const obstacles = wanted.map((node) => `node ${node.pnn} ${obstacleOf(node) ?? ''}`).join(', ');
+  const [first, ...rest] = wanted.filter((node) => obstacleOf(node) === undefined).map(({ pnn }) => pnn);
+  if (first !== undefined) return [first, ...rest];
+  const obstacles = wanted.map((node) => `${nameOf(node.pnn)} ${obstacleOf(node) ?? ''}`).join(', ');
   throw new SetupError(
     'handover-target',
     obstacles || (to === undefined ? 'there is no other node' : `there is no node ${to}`),
@@ -63,11 +64,13 @@ export const withoutCtdbd = ({ reason }: NoAnswer): SetupError =>
 /** @throws {SetupError} when CTDB or the target is not fit */
 export async function planHandover(to: number | undefined, tools: HandoverTools): Promise<Plan> {
   const { run } = tools;
-  const [version, leader, nodes] = await Promise.all([
+  const [version, leader, nodes, known] = await Promise.all([
     ctdbVersion(run),
     ctdbLeader(run),
     readLeaderRoles(run),
+    readKnownNodes(run),
   ]);
+  const nameOf = (pnn: number): string => nodeName({ pnn }, known);
   // Before 4.16 the lock does not decide the election, and the commands have other names.
   if (version !== undefined && isBefore(version, '4.16'))
     throw new SetupError('handover-version', `CTDB ${version} is too old`, 'upgrade to 4.16 or later');
@@ -75,17 +78,16 @@ export async function planHandover(to: number | undefined, tools: HandoverTools)
     new SetupError('handover-ctdb', message, remedy);
   if (leader.kind === 'silent') throw withoutCtdbd(leader);
   if (leader.kind === 'none') throw notReady('CTDB has no leader');
-  if (to === leader.pnn) return { leader: to, targets: [to], bystanders: [] };
+  if (to === leader.pnn) return { leader: to, targets: [to], nameOf };
   // An election waits for a silent node until CTDB has given it up.
   if (nodes === undefined || nodes.some((node) => !node.isDisconnected && node.mayLead === undefined))
     throw notReady('a connected node does not answer');
   if (nodes.find(({ pnn }) => pnn === leader.pnn)?.mayLead !== true)
-    throw notReady(`node ${leader.pnn} is giving up the lead already`);
+    throw notReady(`${nameOf(leader.pnn)} is giving up the lead already`);
   const others = nodes.filter(({ pnn }) => pnn !== leader.pnn);
-  const targets = chooseTargets(others, to);
+  const targets = chooseTargets(others, to, nameOf);
   // A stopped or banned node stays in recovery mode, whatever the cluster does.
   const isInactiveHere = nodes.some((node) => node.isThisNode && node.isInactive);
   if (!isInactiveHere && !(await untilRecovered(tools))) throw notReady('CTDB is in a recovery');
-  const bystanders = others.filter(({ pnn, mayLead }) => mayLead === true && !targets.includes(pnn));
-  return { leader: leader.pnn, targets, bystanders: bystanders.map(({ pnn }) => pnn) };
+  return { leader: leader.pnn, targets, nameOf };
 }

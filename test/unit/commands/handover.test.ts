@@ -1,34 +1,34 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { moveLead, untilReadyForStop } from '../../../src/commands/handover/move.ts';
+import { moveLead } from '../../../src/commands/handover/move.ts';
 import { planHandover } from '../../../src/commands/handover/plan.ts';
 import { DROP_IN_FILES } from '../../../src/ctdb/drop-in.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
-const LEADER_TIMEOUT_MS = 5_000;
+// How long the first election that a node loses keeps it out of others.
+const FIRST_ELECTION_MS = 500;
 const FLAGS = ['Disconnected', 'Banned', 'Stopped', 'Disabled', 'Unhealthy'];
 const isInactive = ({ flag }) => FLAGS.slice(0, 3).includes(flag);
 const printed = (stdout, code = 0) => ({ kind: 'exited', code, stdout, stderr: '' });
 
-/** Three nodes behind the tool `ctdb` of node 1. Node 0 leads, and the lowest node that can wins an election. */
+/** Three nodes behind the tool `ctdb` and the socket of node 1. Node 0 leads, and the lowest node that tries gets the lock. */
 class FakeCtdb {
   clock = new FakeClock();
   interrupt = new AbortController();
   interrupted = this.interrupt.signal;
-  nodes = [0, 1, 2].map((pnn) => ({ pnn, mayLead: true }));
+  nodes = [0, 1, 2].map((pnn) => ({ pnn, mayLead: true, outUntilMs: 0 }));
   leader = 0;
   version = '4.17.12-Debian';
   recoversUntilMs = 0;
-  changes = [];
+  lock = 'kept';
+  releaseMs = 50;
+  holderCalls = true;
+  sent = [];
 
   constructor({ nodes = {}, ...fields } = {}) {
     Object.assign(this, fields);
     for (const node of this.nodes) Object.assign(node, nodes[node.pnn]);
-  }
-
-  get roles() {
-    return this.nodes.map(({ mayLead }) => mayLead);
   }
 
   in(ms, action) {
@@ -36,17 +36,17 @@ class FakeCtdb {
   }
 
   run = async (_, args, timeoutMs) => {
-    const [, pnn = 1, command, value] = /^-T \d+ (?:-X )?(?:-n (\d) )?(\w+) ?(.*)/.exec(args.join(' '));
+    const [, pnn = 1, command] = /^-T \d+ (?:-X )?(?:-n (\d) )?(\w+)/.exec(args.join(' '));
     const node = this.nodes[pnn];
     if (command === 'version') return printed(this.version);
     if (this.isDown || node.isSilent || node.flag === 'Disconnected') return printed('', 1);
     if (command === 'leader') return this.#nextBroadcast(timeoutMs);
-    if (command === 'setleaderrole') return this.#setRole(node, value);
     const row = (one) =>
       `|${one.pnn}|${FLAGS.map((flag) => +(one.flag === flag)).join('|')}|${+isInactive(one)}|${one === node ? 'Y' : 'N'}|`;
     const outputs = {
       pnn: '1',
-      listvars: 'RerecoveryTimeout = 7',
+      runstate: node.isStopping ? 'SHUTDOWN' : 'RUNNING',
+      listnodes: this.nodes.map((one) => `|${one.pnn}|10.0.0.${one.pnn + 1}|`).join('\n'),
       statistics: ` recovering ${+(isInactive(node) || this.clock.now() < this.recoversUntilMs)}`,
       getcapabilities: `|LEADER|LMASTER|\n|${+node.mayLead}|1|`,
       nodestatus: [`|Node|${FLAGS.join('|')}|Inactive|ThisNode|`, ...this.nodes.map(row)].join('\n'),
@@ -62,17 +62,34 @@ class FakeCtdb {
     return { kind: 'timeout' };
   }
 
-  #setRole(node, role) {
-    this.changes.push(`${node.pnn} ${role}`);
-    node.mayLead = role === 'on';
-    if (!node.mayLead && node.pnn === this.leader) {
-      // One more broadcast can be under way.
-      this.in(1_100, () => (this.leader = undefined));
-      this.in(1_000 + LEADER_TIMEOUT_MS, () => {
-        this.leader = this.nodes.find((one) => one.mayLead && !isInactive(one) && !one.lacksEtcd)?.pnn;
-      });
-    }
-    return node.losesAnswer && role === 'off' ? { kind: 'timeout' } : printed('');
+  readLock = async () => this.lock;
+
+  tell = async (send) => {
+    if (!this.isDeaf) send(this);
+    return !this.isDeaf;
+  };
+
+  send(_, note) {
+    this.sent.push(note);
+  }
+
+  resign(successor) {
+    this.sent.push('resign');
+    if (this.ignores) return;
+    for (const node of this.nodes)
+      if (node.pnn !== successor) node.outUntilMs = this.clock.now() + FIRST_ELECTION_MS;
+    if (this.leader !== 0) return;
+    this.leader = undefined;
+    this.in(this.releaseMs, () => {
+      this.lock = 'free';
+      if (this.holderCalls) this.callElection('all');
+    });
+  }
+
+  callElection(to) {
+    const tries = (node) => [node.pnn, 'all'].includes(to) && node.outUntilMs <= this.clock.now();
+    const winner = this.nodes.find((node) => tries(node) && !node.lacksEtcd && !node.isStopping);
+    if (this.lock === 'free' && winner !== undefined) [this.lock, this.leader] = ['taken', winner.pnn];
   }
 
   /** The result of `running`, which has to come within that time. */
@@ -83,10 +100,10 @@ class FakeCtdb {
     return running;
   }
 
-  handOver(to, timeoutMs = 10_000) {
+  handOver(to, timeoutMs = 6_000) {
     return this.within(
       timeoutMs,
-      planHandover(to, this).then((plan) => moveLead(plan, LEADER_TIMEOUT_MS, this)),
+      planHandover(to, this).then((plan) => moveLead(plan, this)),
     );
   }
 }
@@ -99,12 +116,14 @@ for (const [name, setting, to, leader] of [
   ['the node that is left', { nodes: { 2: { flag: 'Disconnected' } } }, undefined, 1],
   ['another node when this one is stopped', { nodes: { 1: { flag: 'Stopped' } } }, undefined, 2],
   ['a node after a short recovery', { recoversUntilMs: 3_000 }, undefined, 1],
+  ['the chosen node, from a holder that calls no election', { holderCalls: false }, 2, 2],
+  ['the chosen node, after a slow release', { releaseMs: 1_500 }, 2, 2],
+  ['a node that has just lost an election', { nodes: { 2: { outUntilMs: 3_900 } } }, 2, 2],
+  ['the chosen node, while the lock cannot be read', { readLock: async () => 'unknown' }, 2, 2],
 ])
-  test(`handover moves the lead to ${name}, and leaves the roles as they were`, async () => {
+  test(`handover moves the lead to ${name}`, async () => {
     const ctdb = new FakeCtdb(setting);
-    const { roles } = ctdb;
     assert.deepEqual(await ctdb.handOver(to), { leader });
-    assert.deepEqual(ctdb.roles, roles);
   });
 
 for (const [id, setting, to] of [
@@ -121,46 +140,46 @@ for (const [id, setting, to] of [
 ])
   test(`handover refuses with ${id} and changes nothing: ${JSON.stringify({ ...setting, to })}`, async () => {
     const ctdb = new FakeCtdb(setting);
-    await assert.rejects(ctdb.handOver(to), { id });
-    assert.deepEqual(ctdb.changes, []);
+    await assert.rejects(ctdb.handOver(to, 10_000), { id });
+    assert.deepEqual(ctdb.sent, []);
   });
 
-for (const [name, id, timeoutMs, disturb] of [
-  ['Ctrl-C', 'handover-interrupted', 3_100, ({ interrupt }) => interrupt.abort()],
-  ['a target without etcd', 'handover-failed', 11_100, ({ nodes }) => (nodes[2].lacksEtcd = true)],
-  ['the loss of the target', 'handover-failed', 4_100, ({ nodes }) => (nodes[2].flag = 'Disconnected')],
-  ['the win of another node', 'handover-failed', 9_000, ({ nodes }) => (nodes[1].mayLead = true)],
+const all = (fields) => ({ 0: fields, 1: fields, 2: fields });
+
+for (const [name, setting, to, timeoutMs, result] of [
+  ['ctdbd does not take the message', { isDeaf: true }, 2, 1_100, {}],
+  ['CTDB ignores the message', { ignores: true }, 2, 6_000, {}],
+  [
+    'the target has no etcd',
+    { nodes: { 0: { lacksEtcd: true }, 2: { lacksEtcd: true } } },
+    2,
+    6_000,
+    { leader: 1 },
+  ],
+  ['the old leader wins again', { nodes: { 2: { lacksEtcd: true } } }, 2, 6_000, {}],
+  ['no node has etcd', { nodes: all({ lacksEtcd: true }) }, 2, 24_000, {}],
+  ['all nodes stop', { nodes: all({ isStopping: true }) }, undefined, 11_000, { isAlone: true }],
 ])
-  test(`handover restores the roles after ${name}`, async () => {
-    const ctdb = new FakeCtdb();
-    ctdb.in(3_000, () => disturb(ctdb));
-    assert.equal((await ctdb.handOver(2, timeoutMs)).failure.id, id);
-    assert.deepEqual(ctdb.changes, ['1 off', '0 off', '1 on', '0 on']);
+  test(`handover says that it failed when ${name}`, async () => {
+    const { failure, ...rest } = await new FakeCtdb(setting).handOver(to, timeoutMs);
+    assert.deepEqual([failure.id, rest], ['handover-failed', result]);
   });
 
-test('a change that was not confirmed is undone, and the leader is left alone', async () => {
-  const ctdb = new FakeCtdb({ nodes: { 2: { losesAnswer: true } } });
-  assert.equal((await ctdb.handOver(1)).failure.id, 'handover-failed');
-  assert.deepEqual(ctdb.changes, ['2 off', '2 on']);
+test('without --to, another fit node will do when the first has no etcd', async () => {
+  const ctdb = new FakeCtdb({ nodes: { 0: { lacksEtcd: true }, 1: { lacksEtcd: true } } });
+  assert.deepEqual(await ctdb.handOver(), { leader: 2 });
 });
 
-test('a role that cannot be restored is a failure, although the lead has moved', async () => {
-  const ctdb = new FakeCtdb();
-  ctdb.in(3_000, () => (ctdb.nodes[2].flag = 'Disconnected'));
-  const { leader, failure } = await ctdb.handOver(1);
-  assert.deepEqual([leader, failure.id, ctdb.roles], [1, 'handover-role', [true, true, false]]);
-  assert.match(failure.message, /node 2$/);
-});
-
-test('a stop waits for RerecoveryTimeout from the end of the recovery', async () => {
-  const ctdb = new FakeCtdb({ recoversUntilMs: 4_000 });
-  await ctdb.within(12_000, untilReadyForStop(0, ctdb));
-  assert.ok(ctdb.clock.now() > 4_000 + 7_000);
-});
-
-test('a stop does not wait for a new leader that has stopped too', async () => {
-  const ctdb = new FakeCtdb({ leader: undefined });
-  await assert.doesNotReject(ctdb.within(3_100, untilReadyForStop(0, ctdb)));
+test('Ctrl-C ends a handover at once, and before its message changes nothing', async () => {
+  for (const [atMs, isSent] of [
+    [500, false],
+    [1_100, true],
+  ]) {
+    const ctdb = new FakeCtdb();
+    ctdb.in(atMs, () => ctdb.interrupt.abort());
+    assert.equal((await ctdb.handOver(2, 1_150)).failure.id, 'handover-interrupted');
+    assert.equal(ctdb.sent.includes('resign'), isSent);
+  }
 });
 
 test('join installs the same systemd files as the packages ship', () => {
