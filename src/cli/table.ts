@@ -116,8 +116,8 @@ export const COMMANDS = {
   handover: {
     summary: 'make another node the leader',
     description: `Makes another node CTDB's leader while clients keep working. Run it on any node. It takes about
-      2 s more than CTDB's leader timeout. It refuses when etcd or the target is unhealthy, or CTDB is older than 4.16.
-      It leaves the leader role of each node as it found it, also after a failure or Ctrl-C.`,
+      2 s, and CTDB runs no recovery. It refuses when etcd or the target is unhealthy, or CTDB is older than 4.16.
+      After a failure or Ctrl-C there is nothing to undo: CTDB elects a leader by itself.`,
     failure: 'Cannot hand over',
     options: {
       ...LOCK_OPTIONS,
@@ -131,7 +131,7 @@ export const COMMANDS = {
         help: 'the new leader, by its number, name or address; by default any healthy node that may lead',
       },
       'before-stop': {
-        help: 'act only if this node leads, and wait until CTDB can be stopped here with the shortest pause; the systemd drop-in runs this',
+        help: 'act only if this node leads, and do not fail when the other nodes stop too',
       },
       json: { help: 'print the result as JSON' },
     },
@@ -146,9 +146,15 @@ export const COMMANDS = {
       that ran the command. A holder that cannot reach etcd overlaps with the new one
       for up to 7.5 s (with lock_ttl = 9), which is a split brain: wait until its lease has expired instead.`,
     failure: 'Cannot release the lock',
-    options: { ...LOCK_OPTIONS, force: { help: 'do not ask' } },
+    options: {
+      ...LOCK_OPTIONS,
+      force: { help: 'do not ask' },
+      dead: {
+        help: 'act only if the holder is a process of this host that is certainly dead, and do not ask; the systemd drop-in runs this',
+      },
+    },
     exitStatus: '0 the key was deleted, 1 nothing was changed, 2 the state is unknown',
-    examples: ['release', 'release --force'],
+    examples: ['release', 'release --force', 'release --dead'],
   },
   init: {
     summary: 'make the certificates and settings for the nodes of a cluster',

@@ -33,6 +33,32 @@ void describe('release, on three members', () => {
     assert.deepEqual([again.status, again.stdout], [1, free]);
   });
 
+  test('--dead leaves a holder that lives or stalls, even with --force, and frees the lock of a killed one', async () => {
+    await using bench = await LockBench.make(cluster, { lock_ttl: 60 });
+    const holder = await bench.hold();
+    const release = async (...more) => [
+      (await runAdmin(['release', '--dead', ...more], bench.environment)).status,
+      (await cluster.keys(bench.directory)).length,
+    ];
+    assert.deepEqual(await release(), [1, 1]);
+    process.kill(holder.pid, 'SIGSTOP');
+    assert.deepEqual(await release('--force'), [1, 1]);
+    process.kill(holder.pid, 'SIGKILL');
+    await holder.exited();
+
+    // A clone of this machine has the same boot ID, and its process can live.
+    const [{ key, value, leaseHex }] = await cluster.keys(bench.directory);
+    const put = (text) => cluster.etcdctl(['put', `--lease=${leaseHex}`, key, text]);
+    for (const foreign of [JSON.stringify({ ...JSON.parse(value), host: 'clone' }), 'another program']) {
+      await put(foreign);
+      assert.deepEqual(await release(), [1, 1]);
+    }
+    await put(value);
+    assert.deepEqual(await release(), [0, 0]);
+    assert.deepEqual(await release(), [1, 0]);
+    await cluster.etcdctl(['lease', 'revoke', leaseHex]);
+  });
+
   for (const [done, hold] of [
     ['written', (bench) => bench.hold()],
     ['deleted', (bench) => cluster.etcdctl(['put', `${bench.directory}1`, ''])],

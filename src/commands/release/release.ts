@@ -2,12 +2,15 @@ import { EtcdError } from '../../base/errors.ts';
 import { formatFields, paint, printable } from '../../cli/output.ts';
 import { type Args, choiceOf } from '../../cli/table.ts';
 import type { KeyValue } from '../../cluster/member.ts';
+import type { KnownNode } from '../../ctdb/nodes.ts';
 import { catchEtcdError } from '../../inspect/call.ts';
 import { type Contender, leaseText, viewLock } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
 import { withReleasedBy } from '../../lock/holder-record.ts';
+import { confirm } from '../confirm.ts';
 import { describeContender } from '../contender.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
+import { readKnownNodes } from '../node-name.ts';
 
 /** Takes the lock away from its holder. */
 export async function run({ options }: Args<'release'>, context: CommandContext): Promise<CommandStatus> {
@@ -20,47 +23,48 @@ export async function run({ options }: Args<'release'>, context: CommandContext)
       out.write(`Nobody holds ${directory.slice(0, -1)}, nothing to release\n`);
       return 1;
     }
-    out.write(holderText(holder, directory));
-    if (!(await confirm(options.force, context))) return 1;
+    const known = await readKnownNodes(context.run);
+    if (options.dead && !isDead(holder, context)) {
+      out.write(
+        `Nothing released: the holder is no dead process of this host, but ${describeContender(holder, known)}\n`,
+      );
+      return 1;
+    }
+    out.write(holderText(holder, directory, known));
+    const question = 'Take the lock away from this holder? CTDB then holds an election';
+    const isForced = options.force || options.dead;
+    if (!(await confirm({ question, refusal: 'Nothing released', isForced }, context))) return 1;
     const key = await recordUser(holder, lock, context);
     const { succeeded, header } = await members.call(
       (member, call) => member.deleteExactly(key, call),
       clock.now() + COMMAND_TIMEOUT_MS,
       interrupted,
     );
-    if (!succeeded) return await reportChange(holder, lock, context);
+    if (!succeeded) return await reportChange(holder, known, lock, context);
     out.write(
       `${paint(out, 'green', 'Released')}: deleted ${printable(holder.key)} in revision ${header.revision.toString()}\n`,
     );
-    if (next !== undefined) out.write(`Next in line: ${describeContender(next)}\n`);
+    if (next !== undefined) out.write(`Next in line: ${describeContender(next, known)}\n`);
     return 0;
   } finally {
     members.close();
   }
 }
 
-function holderText(holder: Contender, directory: string): string {
+/** The rule by which a contender reclaims a lock (lock/contention.ts). A holder that stalls is not dead. */
+function isDead({ record, isNamedByLease }: Contender, { host }: CommandContext): boolean {
+  return isNamedByLease && record?.host === host.hostName && host.isDead(record.process);
+}
+
+function holderText(holder: Contender, directory: string, known: readonly KnownNode[]): string {
   return formatFields([
     ['Lock', directory.slice(0, -1)],
-    ['Holder', describeContender(holder)],
+    ['Holder', describeContender(holder, known)],
     ...(holder.record === null ? [] : [['Since', printable(holder.record.since)] as const]),
     ['Key', printable(holder.key)],
     ['Lease', leaseText(holder) || 'none'],
     ['Revision', holder.createRevision.toString()],
   ]);
-}
-
-async function confirm(isForced: boolean, { ask, out, err }: CommandContext): Promise<boolean> {
-  const wasShown = out.failure?.isUnread !== false;
-  if (wasShown && isForced) return true;
-  const answer = wasShown
-    ? await ask('Take the lock away from this holder? CTDB then holds an election [y/N] ')
-    : 'no';
-  if (/^y(es)?$/i.test(answer?.trim() ?? '')) return true;
-  err.write(
-    `Nothing released${answer === undefined ? ': there is no terminal to ask on, use --force' : ''}\n`,
-  );
-  return false;
 }
 
 /**
@@ -92,12 +96,14 @@ async function recordUser(
 /** The key was not the one that was shown any more. */
 async function reportChange(
   shown: Contender,
+  known: readonly KnownNode[],
   { directory, members }: Lock,
   { clock, out, err }: CommandContext,
 ): Promise<CommandStatus> {
   const { contenders } = await viewLock(directory, members, clock.now() + COMMAND_TIMEOUT_MS);
   const [now] = contenders;
-  const state = now === undefined ? 'nobody holds it now' : `it is held by ${describeContender(now)} now`;
+  const state =
+    now === undefined ? 'nobody holds it now' : `it is held by ${describeContender(now, known)} now`;
   if (
     contenders.some(({ key, createRevision }) => key === shown.key && createRevision === shown.createRevision)
   ) {
