@@ -42,15 +42,17 @@ export function* checkOutage(facts: Facts): Findings {
   // CTDB before 4.16 has no leader timeout, and elects in another way.
   if (!settings?.leaderTimeoutS) return;
   const { ttlS, leaderTimeoutS, latestS, keepalive } = settings;
-  // An election that starts before the node is given up waits for it, fails, and is repeated after another timeout.
+  // CTDB's own election, if it starts before the node is given up, waits for it, fails, and is repeated after another timeout.
   const isEarly = leaderTimeoutS <= latestS;
   const electionS = (isEarly ? latestS : 0) + leaderTimeoutS;
   const freeS = ttlS + RAFT_FAILOVER_S;
   const repeats = Math.max(0, Math.ceil((freeS - CONTENDER_WAIT_S - electionS) / leaderTimeoutS));
-  const outageS = Math.ceil(Math.max(electionS + repeats * leaderTimeoutS, freeS) + RECOVERY_S);
+  // The fences call an election as soon as the lock is free. A node that has tried in vain by then does not listen.
+  const leaderS = repeats === 0 ? latestS : electionS + repeats * leaderTimeoutS;
+  const outageS = Math.ceil(Math.max(leaderS, freeS) + RECOVERY_S);
   yield note(
     'ctdb-outage',
-    `clients wait about ${outageS} s when the leader loses power (${keepalive}, leader timeout = ${leaderTimeoutS}, lock_ttl = ${ttlS})`,
+    `clients wait up to ${outageS} s when the leader loses power (${keepalive}, leader timeout = ${leaderTimeoutS}, lock_ttl = ${ttlS})`,
   );
 
   const betterS = Math.max(
@@ -58,10 +60,9 @@ export function* checkOutage(facts: Facts): Findings {
     PROFILES.default.leaderTimeoutS,
   );
   if (isEarly && leaderTimeoutS !== betterS && leaderTimeoutS >= PROFILES.default.leaderTimeoutS)
-    yield warning(
+    yield note(
       'ctdb-early-election',
-      `the leader timeout of ${leaderTimeoutS} s expires before CTDB declares a silent node dead (${latestS} s), so clients wait for both`,
-      `set leader timeout = ${betterS}, or use all settings of one timing profile`,
+      `the leader timeout of ${leaderTimeoutS} s expires before CTDB gives a silent node up (${latestS} s), so clients wait for both unless a fence calls the election; the best value is ${betterS}`,
     );
   if (repeats > 0 && latestS * 1_000 < nodeTimeoutOf(DEFAULT_TUNABLES).latestMs)
     yield warning(

@@ -31,8 +31,8 @@ for (const [settings, ...warnings] of [
   [FAST],
   [{ lock_ttl: 60 }],
   [{ KeepaliveInterval: 1, KeepaliveLimit: 10 }],
-  [{ ...FAST, leaderTimeoutS: 7 }, 'ctdb-early-election'],
-  [{ leaderTimeoutS: 8 }, 'ctdb-early-election'],
+  [{ ...FAST, leaderTimeoutS: 7 }],
+  [{ leaderTimeoutS: 8 }],
   [{ ...FAST, lock_ttl: 9 }, 'ctdb-late-lease'],
   [{ ...FAST, KeepaliveLimit: 5 }, 'fence-slow-refresh'],
   [{ ...FAST, KeepaliveLimit: 4 }, 'ctdb-keepalive', 'fence-slow-refresh'],
@@ -59,7 +59,10 @@ for (const [settings, ...warnings] of [
   });
 
 for (const [id, settings, seconds] of [
-  ['ctdb-outage', {}, 37],
+  ['ctdb-outage', {}, 32],
+  ['ctdb-outage', { KeepaliveInterval: 1, KeepaliveLimit: 12 }, 15],
+  ['ctdb-early-election', { ...FAST, leaderTimeoutS: 7 }, 7],
+  ['ctdb-early-election', { leaderTimeoutS: 8 }, 8],
   ['ctdb-outage', FAST, 12],
   ['ctdb-outage', { ...FAST, lock_ttl: 9 }, 18],
   ['ctdb-outage', { lock_ttl: 60 }, 66],
