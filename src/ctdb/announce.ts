@@ -28,6 +28,12 @@ function withCtdbd<Result>(
   });
 }
 
+export function askCtdbd(ctdbdPid: number, timeoutMs: number): Promise<DaemonState | undefined> {
+  return withCtdbd<DaemonState>(ctdbdPid, timeoutMs, (client, finish) => {
+    client.readState(finish);
+  });
+}
+
 /** Sends messages through a ctdbd. False when it has not taken them in time. */
 export async function tellCtdbd(
   ctdbdPid: number,

@@ -1,6 +1,6 @@
 /** Finds the ctdbd that a process belongs to, and its socket. It asks only the kernel, so it works while ctdbd hangs. */
-import { readFileSync, readlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, readlinkSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { openFilesOf, readProcess } from '../process/process-table.ts';
 
 /** The name of CTDB's recovery daemon, a child of ctdbd. It starts the helper in an election. */
@@ -57,4 +57,16 @@ export function socketOf(ctdbdPid: number): string {
   for (const [, inode = '', path] of readFileSync(`/proc/${ctdbdPid}/net/unix`, 'utf8').matchAll(listening))
     if (path !== undefined && open.has(`socket:[${inode}]`)) return path;
   throw new Error(`process ${ctdbdPid} listens on no socket`);
+}
+
+/**
+ * The place for a file about one ctdbd. `ctdbd` differs for each start, also where the pid is always the same.
+ * @throws as `socketOf` does
+ */
+export function besideSocket(
+  ctdbdPid: number,
+  name: string,
+): { readonly path: string; readonly ctdbd: string } {
+  const socket = socketOf(ctdbdPid);
+  return { path: join(dirname(socket), name), ctdbd: `${ctdbdPid} ${statSync(socket).mtimeMs}` };
 }

@@ -1,20 +1,87 @@
 /** What a helper in an election has to do with its ctdbd, beside the answer on stdout. */
-import { hearLeader, tellCtdbd } from './announce.ts';
-import type { Caller } from './caller.ts';
+import type { RunCommand } from '../base/command.ts';
+import { systemReason } from '../base/errors.ts';
+import type { Log } from '../base/log.ts';
+import type { HolderRecord } from '../lock/holder-record.ts';
+import { hostAddresses } from '../process/addresses.ts';
+import { askCtdbd, hearLeader, tellCtdbd } from './announce.ts';
+import { askCtdbConfig } from './conf.ts';
+import type { DaemonState } from './control-port.ts';
+import { isLoneStart, loneWaitMs } from './lone-start.ts';
+import { LoneWait } from './lone-wait.ts';
+import { PROFILES } from './profiles.ts';
+
+// For ctdbd, and again for `ctdb-config`. Together they leave more than 1 s of the time for the answer to etcd.
+const ASK_MS = 1_000;
 
 // A working ctdbd answers within a few milliseconds. The lock is free by then, so only this process waits.
 const TELL_MS = 300;
 
+/** CTDB's default where its program does not tell. Before 4.16 there is no such option, and an election takes 3 s. */
+async function leaderTimeoutMs(run: RunCommand): Promise<number> {
+  const inTime: RunCommand = (command, args) => run(command, args, ASK_MS);
+  const answer = await askCtdbConfig(inTime, 'get', 'cluster', 'leader timeout');
+  return ((answer?.code === 0 && Number(answer.value)) || PROFILES.default.leaderTimeoutS) * 1_000;
+}
+
 export class Candidate {
-  readonly #caller: Caller;
+  readonly #ctdbdPid: number;
+  readonly #log: Log;
+  readonly #wait: LoneWait;
+  readonly #waitMs: Promise<number | undefined>;
+  /** Undefined if ctdbd has not answered. */
+  #state: DaemonState | undefined;
   #hasLed = false;
 
-  constructor(caller: Caller) {
-    this.#caller = caller;
+  /** Asks ctdbd at once, while the helper connects to etcd. */
+  constructor(ctdbdPid: number, run: RunCommand, log: Log) {
+    this.#ctdbdPid = ctdbdPid;
+    this.#log = log;
+    this.#waitMs = askCtdbd(ctdbdPid, ASK_MS).then(async (state) => {
+      this.#state = state;
+      return state && (isLoneStart(state) ? loneWaitMs(state, await leaderTimeoutMs(run)) : 0);
+    });
+    this.#wait = new LoneWait(ctdbdPid);
+  }
+
+  /**
+   * False while a node that starts alone has to leave the free lock. What cannot be found out does not keep a node from the
+   * lock: the wait could be without end, and CTDB 4.13 bans a running node that is refused.
+   */
+  async mayTake(wasHeld: boolean): Promise<boolean> {
+    let leftMs: number;
+    try {
+      leftMs = this.#wait.onFree(await this.#waitMs, wasHeld);
+    } catch (error) {
+      this.#log.warning(
+        'warn-no-wait',
+        `This node has started alone, but does not wait for the others: cannot write a file beside ctdbd's socket: ${systemReason(error).reason}`,
+      );
+      return true;
+    }
+    if (leftMs <= 0) return true;
+    const missing = this.#state?.nodes.filter(({ isDisconnected }) => isDisconnected);
+    const whom = missing?.map(({ pnn, address }) => `node ${pnn} (${address})`).join(', ') ?? 'enough nodes';
+    this.#log.warning(
+      'take-alone',
+      `Leaving the free cluster lock to the other nodes for ${Math.ceil(leftMs / 1_000)} s more: CTDB has just started here and does not reach ${whom}, which may be serving without this node`,
+    );
+    return false;
+  }
+
+  /** What names this node in the holder's record, once `mayTake` has answered. */
+  get node(): Pick<HolderRecord, 'pnn' | 'addresses'> {
+    const self = this.#state?.nodes.find(({ pnn }) => pnn === this.#state?.pnn);
+    return { pnn: self?.pnn, addresses: self === undefined ? hostAddresses() : [self.address] };
   }
 
   onHeld(): void {
-    void hearLeader(this.#caller.ctdbdPid).then((isHeard) => (this.#hasLed = isHeard ?? false));
+    if (this.#state === undefined)
+      this.#log.warning(
+        'warn-unnamed',
+        "ctdbd has not told this node's address, so the other nodes may not find out which node holds the lock",
+      );
+    void hearLeader(this.#ctdbdPid).then((isHeard) => (this.#hasLed = isHeard ?? false));
   }
 
   /**
@@ -23,7 +90,7 @@ export class Candidate {
    */
   async onReleased(leftMs: number): Promise<void> {
     if (!this.#hasLed) return;
-    await tellCtdbd(this.#caller.ctdbdPid, Math.min(leftMs, TELL_MS), (daemon) => {
+    await tellCtdbd(this.#ctdbdPid, Math.min(leftMs, TELL_MS), (daemon) => {
       daemon.callElection('all');
     });
   }

@@ -3,6 +3,7 @@ import type { Diagnostic } from '../base/diagnostic.ts';
 import { asDiagnostic, DiagnosticError, EtcdError } from '../base/errors.ts';
 import type { ConfigChoice } from '../config/loader.ts';
 import { readCtdbConf } from '../ctdb/conf.ts';
+import type { DaemonState } from '../ctdb/control-port.ts';
 import { withLockString } from '../ctdb/lock-string.ts';
 import { type KnownNode, nodeAddresses } from '../ctdb/nodes.ts';
 import type { AdminMember, Alarm } from '../etcd/admin.ts';
@@ -23,6 +24,7 @@ import { type CallFailure, explain } from './explain.ts';
 import { type HolderFacts, inspectHolder } from './holder.ts';
 import { COMMAND_TIMEOUT_MS, type Lock, openLock } from './lock.ts';
 import { inspectSelinux, type SelinuxFacts } from './selinux.ts';
+import { findLoneStart } from './start.ts';
 import type { System } from './system.ts';
 import { type CertificateExpiry, certificatesOf } from './tls/expiry.ts';
 import { inspectTlsFiles, type TlsFileFacts } from './tls/tls-files.ts';
@@ -55,6 +57,7 @@ export interface Facts extends ConfigFacts, HolderFacts {
   /** For naming nodes. */
   knownNodes?: readonly KnownNode[];
   ctdb?: CtdbFacts;
+  loneStart?: DaemonState | undefined;
   overriddenBase?: System['overriddenBase'];
   selinux?: SelinuxFacts | undefined;
 }
@@ -90,7 +93,10 @@ export async function gatherFacts(
   if (system.memberOnly !== undefined) return;
   options.onStep?.('node');
   facts.overriddenBase = system.overriddenBase;
-  facts.ctdb = await inspectCtdb(conf, facts, system);
+  await Promise.all([
+    inspectCtdb(conf, facts, system).then((found) => (facts.ctdb = found)),
+    findLoneStart(run).then((found) => (facts.loneStart = found)),
+  ]);
   facts.selinux = await inspectSelinux(run);
 }
 

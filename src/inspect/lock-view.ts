@@ -91,7 +91,7 @@ export async function viewLock(
   return { directory, clusterId: header.clusterId, revision: header.revision, contenders };
 }
 
-/** Adds the holder's PNN, where CTDB on this node can tell it. Records of earlier helpers have it. */
+/** Adds the holder's PNN, where its record has none and CTDB on this node can tell it. */
 export async function withPnn(view: LockView, ownHost: string, run: RunCommand): Promise<LockView> {
   const [holder, ...others] = view.contenders;
   if (holder?.record == null || holder.record.pnn !== undefined) return view;

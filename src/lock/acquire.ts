@@ -19,7 +19,9 @@ export type Acquisition =
       /** When the first renewal was sent, on the scale of `Clock.now()`. */
       readonly provenAtMs: number;
     }
-  | { readonly kind: 'contended'; readonly holder: Pick<KeyValue, 'key' | 'value'> };
+  | { readonly kind: 'contended'; readonly holder: Pick<KeyValue, 'key' | 'value'> }
+  /** The lock is free, and `mayTake` has said no. */
+  | { readonly kind: 'left' };
 
 /** What an acquire needs. It is passed in, so that tests can replace it. */
 export interface AcquireTools extends OthersTools {
@@ -30,6 +32,11 @@ export interface AcquireTools extends OthersTools {
    * all that is known by then.
    */
   readonly holderValue: (endpoint: string) => string;
+  /**
+   * Asked before a free lock is taken. Never rejects.
+   * @param wasHeld this acquire has waited for a holder
+   */
+  readonly mayTake?: ((wasHeld: boolean) => Promise<boolean>) | undefined;
   /** Called with each lease session when it begins, so that its lease can be revoked whatever happens later. */
   readonly onLeaseSession: (session: LeaseSession) => void;
   /**
@@ -56,11 +63,12 @@ export async function acquire(
   const { members, clock, timing } = tools;
   let session: LeaseSession | undefined;
   let looking: ReturnType<NonNullable<AcquireTools['findV2Holder']>> | undefined;
-  for (;;) {
+  for (let wasHeld = false; ; wasHeld = true) {
     const seen = await members.call((member, call) => member.readOldest(directory, call), byMs, signal);
     let holder = seen.oldest;
     // Its own key is there when a slow member carried out an earlier try, while another holder was waited for.
     if (holder === null || holder.leaseId === session?.leaseId) {
+      if (tools.mayTake && !(await tools.mayTake(wasHeld))) return { kind: 'left' };
       looking ??= tools.findV2Holder?.(byMs);
       if (session?.deadline !== undefined && isTooOld(session.deadline, clock, timing)) {
         await session.revoke(byMs, signal);

@@ -4,9 +4,12 @@ import type { ProcessIdentity } from './local-host.ts';
 export interface HolderRecord {
   readonly node: string;
   readonly host: string;
-  /** CTDB's number of the node; only earlier helpers wrote it, and `status` adds it. */
+  /** CTDB's number of the node, if ctdbd has told it. Else `status` adds it. */
   readonly pnn: number | undefined;
-  /** The IP addresses of the host, by which the fence finds the holder's node. Only in the record of a CTDB leader. */
+  /**
+   * By these the fence finds the holder's node: its address in CTDB, or all addresses of the host. Only in the record of a
+   * CTDB leader.
+   */
   readonly addresses?: readonly string[] | undefined;
   /** The endpoints that the holder uses. It reads them once, so `join` must not remove the last of them. */
   readonly hosts?: readonly string[] | undefined;
@@ -97,6 +100,6 @@ export function withReleasedBy(value: string, releasedBy: string): string {
 export function describeHolder(key: string, value: string): string {
   const record = parseHolder(value);
   if (record === null) return `the unknown owner of key ${key}`;
-  const pnn = record.pnn === undefined ? '' : ` (PNN ${record.pnn})`;
+  const pnn = record.pnn === undefined ? '' : ` (node ${record.pnn})`;
   return `pid ${record.process.pid} on ${record.host}${pnn} since ${record.since}`;
 }

@@ -1,11 +1,18 @@
 // What the packed binary asks and tells a fake ctdbd in an election. test/ctdb has the real CTDB.
 import assert from 'node:assert/strict';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { nodeOfHolder } from '../../src/ctdb/holder-node.ts';
+import { parseHolder } from '../../src/lock/holder-record.ts';
 import { connectTo } from '../fence/control-contract.ts';
 import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
+import { freePort } from '../support/ports.ts';
 import { isRunning } from '../support/processes.ts';
-import { assertWithin, RELEASE_MS } from '../support/real-time.ts';
+import { ANSWER_MS, assertWithin, RELEASE_MS } from '../support/real-time.ts';
+
+const THIS_NODE = 0xf0000001;
 
 let etcd;
 let locks = 0;
@@ -23,7 +30,7 @@ async function startNode(changes = {}) {
     const output = ctdbd.run([], { isElection: true, env });
     return ctdbd.until('the helper answers', () => output()[0]);
   };
-  return Object.assign(ctdbd, { record, elect });
+  return Object.assign(ctdbd, { record, elect, directory: `/_locks/_ctdb/${name}/` });
 }
 
 /** Resolves to the pid of a holder that has had two broadcasts to hear, if there are any. */
@@ -73,5 +80,84 @@ void describe('a holder that releases the lock [real time]', () => {
     assertWithin(RELEASE_MS, performance.now() - fromMs);
     ctdbd.process.kill('SIGCONT');
     assert.deepEqual([await callsOf(other), await ctdbd.record()], [0, null]);
+  });
+});
+
+void describe("the holder's record [real time]", () => {
+  test('names the node by an address that no interface of the host shows', async () => {
+    await using ctdbd = await startNode();
+    assert.equal(await ctdbd.elect(), '0');
+    const record = await ctdbd.record();
+    assert.deepEqual([record.pnn, record.addresses], [0, '10.98.0.1']);
+    const nodes = [{ address: '10.98.0.2' }, { address: '10.98.0.1' }];
+    assert.equal(nodeOfHolder(parseHolder(JSON.stringify(record)), nodes), nodes[1]);
+  });
+
+  test('is written in time also when ctdbd does not answer, with a warning', async () => {
+    await using ctdbd = await startNode({ silent: [THIS_NODE] });
+    const fromMs = performance.now();
+    assert.equal(await ctdbd.elect(), '0');
+    assertWithin(ANSWER_MS, performance.now() - fromMs);
+    assert.equal((await ctdbd.record()).pnn, undefined);
+    await ctdbd.until('it is logged', () => ctdbd.lines('warn-unnamed').length === 1);
+  });
+});
+
+void describe('a node that starts [real time]', () => {
+  const STARTING = { runState: 3, generation: 1, leader: null };
+  const ALONE = { ...STARTING, flags: [0, 1, 1] };
+
+  /** Resolves to the seconds that the helper says it waits. */
+  async function waitOf(ctdbd, env) {
+    const before = ctdbd.lines('take-alone').length;
+    assert.equal(await ctdbd.elect(env), '1');
+    const line = await ctdbd.until('it says why', () => ctdbd.lines('take-alone')[before]);
+    return Number(/ (\d+) s /.exec(line)[1]);
+  }
+
+  /** The environment in which CTDB's program tells that `leader timeout`. */
+  async function withTimeout({ base, env }, seconds) {
+    return { PATH: `${await base.script('ctdb-config', `echo ${seconds}`)}:${env.PATH}` };
+  }
+
+  test('with a majority takes the lock at once', async () => {
+    await using ctdbd = await startNode({ ...STARTING, flags: [0, 0, 1] });
+    assert.equal(await ctdbd.elect(), '0');
+  });
+
+  test('alone takes it when it has been free for as long as the log says', async () => {
+    await using ctdbd = await startNode(ALONE);
+    ctdbd.set({ tunables: { ...ctdbd.state.tunables, KeepaliveInterval: 0 } });
+    const env = await withTimeout(ctdbd, 0.5);
+    const fromMs = performance.now();
+    assert.equal(await waitOf(ctdbd, env), 5);
+    assert.equal(await ctdbd.record(), null);
+    await ctdbd.until('it takes the lock', async () => (await ctdbd.elect(env)) === '0');
+    assert.ok(performance.now() - fromMs >= 5_000);
+  });
+
+  test('alone waits on while ctdbd is silent, and anew after a holder or a failure', async () => {
+    await using ctdbd = await startNode(ALONE);
+    assert.equal(await waitOf(ctdbd, await withTimeout(ctdbd, 8)), 50);
+    ctdbd.set({ silent: [THIS_NODE] });
+    assert.ok((await waitOf(ctdbd)) < 50);
+    ctdbd.set({ silent: [] });
+
+    await etcd.etcdctl(['put', `${ctdbd.directory}other`, '']);
+    assert.equal(await ctdbd.elect(), '1');
+    await etcd.etcdctl(['del', `${ctdbd.directory}other`]);
+    assert.equal(await waitOf(ctdbd, await withTimeout(ctdbd, 20)), 74);
+
+    await ctdbd.base.configure({ hosts: `127.0.0.1:${await freePort()}`, netbios_name: 'NOWHERE' });
+    assert.equal(await ctdbd.elect(), '3');
+    await ctdbd.base.configure({ hosts: etcd.hosts, netbios_name: 'NOWHERE', fence: 'no' });
+    assert.equal(await waitOf(ctdbd, await withTimeout(ctdbd, 30)), 94);
+  });
+
+  test('alone, and cannot note its wait, says so and takes the lock', async () => {
+    await using ctdbd = await startNode(ALONE);
+    mkdirSync(join(ctdbd.base.base, 'etcd_lock_wait.json'));
+    assert.equal(await ctdbd.elect(), '0');
+    await ctdbd.until('it is logged', () => ctdbd.lines('warn-no-wait').length === 1);
   });
 });

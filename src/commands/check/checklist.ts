@@ -12,6 +12,7 @@ import * as lease from './checks/lease.ts';
 import * as lockString from './checks/lock-string.ts';
 import * as nodes from './checks/nodes.ts';
 import * as selinux from './checks/selinux.ts';
+import * as start from './checks/start.ts';
 import * as store from './checks/store.ts';
 import * as versions from './checks/versions.ts';
 import type { Check, Finding } from './finding.ts';
@@ -46,6 +47,7 @@ const CHECKS: readonly Check[] = [
   lockString.checkLockString,
   ctdb.checkLeaderTimeout,
   ctdb.checkDaemon,
+  start.checkLoneStart,
   ctdb.checkLeader,
   nodes.checkNodes,
   nodes.checkLeaderRoles,

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { copyFile, cp, mkdir, writeFile } from 'node:fs/promises';
+import { copyFile, cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { removeTemporaryDirectory, temporaryDirectory } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -92,11 +92,14 @@ export class CtdbCluster {
     try {
       // Of two smbd that are the first of a cluster, each can take the other for another release, and end.
       const [first, ...others] = cluster.nodes;
-      const groups = options.files ? [[first], others] : [cluster.nodes];
-      for (const group of groups) {
-        await Promise.all(group.map((node) => node.startCtdb()));
-        await cluster.allOk(group.includes(first) ? group : cluster.nodes);
-      }
+      const later = options.files ? others : [];
+      // They run meanwhile, because a node that starts alone would wait.
+      await Promise.all(
+        cluster.nodes.map((node) => (later.includes(node) ? startStopped(node) : node.startCtdb())),
+      );
+      if (later.length > 0) await cluster.allOk([first]);
+      await Promise.all(later.map((node) => node.ctdb('continue')));
+      await cluster.allOk();
     } catch (error) {
       const logs = cluster.nodes.map((node) =>
         node.log.lines.slice(-20).map(({ program, text }) => `node ${node.pnn} ${program}: ${text}`),
@@ -184,6 +187,15 @@ export class CtdbCluster {
   async [Symbol.asyncDispose]() {
     await this.stop();
   }
+}
+
+/** Starts ctdbd as after `ctdb stop`, this once. */
+async function startStopped(node) {
+  const path = join(node.plan.directory, 'etc/ctdb.conf');
+  const text = await readFile(path, 'utf8');
+  await writeFile(path, `${text}\n[legacy]\n  start as stopped = true\n`);
+  await node.startCtdb();
+  await writeFile(path, text);
 }
 
 function configFor(lock, etcd, settings) {

@@ -50,7 +50,7 @@ void describe('the value of the key', () => {
 
   void it('is told in one line, or by the key when somebody else wrote it', () => {
     const line = describeHolder('/k', formatHolder(RECORD));
-    for (const value of ['4711', 'fs1', 'PNN 2', RECORD.since]) assert.ok(line.includes(value), line);
+    for (const value of ['4711', 'fs1', 'node 2', RECORD.since]) assert.ok(line.includes(value), line);
     assert.match(describeHolder('/k', ''), /\/k\b/);
   });
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT } from '../../../src/lock/lifecycle.ts';
 import { settle } from '../../support/fake-clock.ts';
-import { newStage } from '../../support/fake-stage.ts';
+import { DIRECTORY, holderValue, newStage } from '../../support/fake-stage.ts';
 
 async function start(hooks) {
   const { stage, etcd } = newStage();
@@ -33,4 +33,33 @@ test('a release that etcd has not confirmed is not reported', async () => {
   stage.termination.abort();
   await exit(stage);
   assert.deepEqual([stage.stdout, reports], [['0', 'closed'], []]);
+});
+
+test('a free lock that may not be taken is answered with 1, and nothing is written to etcd', async () => {
+  const { stage } = await start(() => ({ mayTake: async () => false }));
+  assert.deepEqual([stage.stdout, stage.exitStatus], [['1', 'closed'], EXIT.contended]);
+  assert.deepEqual(
+    stage.allCalls.map(({ name }) => name),
+    ['readOldest'],
+  );
+});
+
+test('the question says whether the lock was held a moment ago', async () => {
+  const asked = [];
+  const { stage, etcd } = newStage();
+  const value = holderValue({ ...stage.self, pid: 1 }, stage.timing);
+  etcd.leases.add('99');
+  etcd.key = { key: `${DIRECTORY}63`, value, leaseId: '99', createRevision: 3n, modRevision: 3n };
+  Object.assign(stage, { isDead: true, hooks: { mayTake: async (wasHeld) => asked.push(wasHeld) > 0 } });
+  stage.serveAll(etcd.serve);
+  stage.takeAndHold();
+  await settle();
+  await start(() => stage.hooks);
+  assert.deepEqual([stage.stdout, asked], [['0'], [true, false]]);
+});
+
+test('the answer to CTDB does not wait for a question that hangs', async () => {
+  const { stage } = await start(() => ({ mayTake: () => new Promise(() => undefined) }));
+  await stage.clock.advanceUntil(() => stage.stdout.length > 0, 4_000);
+  assert.equal(stage.stdout[0], '3');
 });

@@ -13,7 +13,7 @@ import { keepaliveText } from './failover.ts';
  * True when the lock that ctdbd runs with, or would start with, is not this program. Samba's helper has the same path.
  * False also when neither ctdbd nor ctdb.conf tells.
  */
-function usesAnotherLock({ conf, daemon, lockString, program }: CtdbFacts): boolean {
+export function usesAnotherLock({ conf, daemon, lockString, program }: CtdbFacts): boolean {
   if (daemon?.state !== 'running' && (conf.refused ?? conf.unread) !== undefined) return false;
   const { kind } = daemon?.state === 'running' ? parseLockString(daemon.lock) : lockString;
   return kind !== 'helper' || program === 'script';

@@ -286,6 +286,11 @@ const ROWS = [
   ],
   ['warning ctdb-restart', set({ 'ctdb.daemon.lock': '' })],
   ['problem ctdb-rival', set({ leaderWhileFree: { kind: 'leader', pnn: 0 } })],
+  [
+    'warning ctdb-alone',
+    set({ loneStart: { nodes: [{}, { isDisconnected: true }], deadMs: 25_000, intervalMs: 5_000 } }),
+    / 1 of its 2 .* 44 s/,
+  ],
   ['problem ctdb-leaderless', set({ leaderWhileFree: { kind: 'none' } })],
   ['problem ctdb-rival', set({ 'ctdb.leader': { kind: 'none' } })],
   ['', (facts) => set({ 'ctdb.leader': { kind: 'none' }, wallNowMs: facts.wallNowMs - 40_000 })(facts)],

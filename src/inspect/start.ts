@@ -1,0 +1,13 @@
+import type { RunCommand } from '../base/command.ts';
+import { askCtdbd } from '../ctdb/announce.ts';
+import type { DaemonState } from '../ctdb/control-port.ts';
+import { isLoneStart } from '../ctdb/lone-start.ts';
+import { outputOf, runCtdb } from '../ctdb/tool.ts';
+
+const TIMEOUT_MS = 1_000;
+
+/** The state of a ctdbd that has started alone. Undefined also if it does not answer: then the helper does not wait either. */
+export async function findLoneStart(run: RunCommand): Promise<DaemonState | undefined> {
+  const state = await askCtdbd(Number(outputOf(await runCtdb(run, ['getpid']))), TIMEOUT_MS);
+  return state && isLoneStart(state) ? state : undefined;
+}
