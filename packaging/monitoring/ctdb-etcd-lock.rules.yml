@@ -76,6 +76,13 @@ groups:
           summary: 'The fence does not run on {{ $labels.instance }}'
           description: The node can lose writes when it is cut off. Run "ctdb_etcd_lock check" there.
 
+      - alert: CtdbNodeFenced
+        expr: ctdb_etcd_lock_fenced_since_timestamp_seconds > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} is fenced, and serves no files: {{ $labels.cause }}'
+          description: The node comes back by itself when the cause has ended. Run "ctdb_etcd_lock status" there.
+
       - alert: CtdbNotAnswering
         expr: ctdb_etcd_lock_ctdb_up == 0
         for: 5m

@@ -5,6 +5,7 @@ import { outputOf, runCtdb } from './tool.ts';
 export const DEFAULT_TUNABLES = {
   KeepaliveInterval: 5,
   KeepaliveLimit: 5,
+  ControlTimeout: 60,
   RecoveryDropAllIPs: 120,
   RerecoveryTimeout: 10,
   EnableBans: 1,

@@ -21,6 +21,8 @@ import { type CtdbFacts, inspectCtdb } from './ctdb.ts';
 import { type DryRun, dryRun } from './dry-run.ts';
 import { memberCertificates, type Probe, probeEndpoint } from './endpoint.ts';
 import { type CallFailure, explain } from './explain.ts';
+import { type FenceRisks, inspectFenceRisks } from './fence-risks.ts';
+import { findFenceReport, type FoundReport } from './fence.ts';
 import { type HolderFacts, inspectHolder } from './holder.ts';
 import { COMMAND_TIMEOUT_MS, type Lock, openLock } from './lock.ts';
 import { inspectSelinux, type SelinuxFacts } from './selinux.ts';
@@ -57,6 +59,8 @@ export interface Facts extends ConfigFacts, HolderFacts {
   /** For naming nodes. */
   knownNodes?: readonly KnownNode[];
   ctdb?: CtdbFacts;
+  fenceReport?: FoundReport | undefined;
+  fenceRisks?: FenceRisks;
   loneStart?: DaemonState | undefined;
   overriddenBase?: System['overriddenBase'];
   selinux?: SelinuxFacts | undefined;
@@ -77,6 +81,8 @@ export async function gatherFacts(
   options: InspectionOptions,
 ): Promise<void> {
   const { clock, env, run } = system;
+  // First, because on a fenced node all that follows can use up the time of a monitor.
+  const reporting = findFenceReport(run).then((found) => (facts.fenceReport = found));
   const conf = await readCtdbConf(run, env);
   facts.ownMember = system.memberOnly?.endpoint;
   Object.assign(facts, await inspectConfig(withLockString(choice, conf.lock, env), system));
@@ -96,6 +102,8 @@ export async function gatherFacts(
   await Promise.all([
     inspectCtdb(conf, facts, system).then((found) => (facts.ctdb = found)),
     findLoneStart(run).then((found) => (facts.loneStart = found)),
+    inspectFenceRisks(run).then((found) => (facts.fenceRisks = found)),
+    reporting,
   ]);
   facts.selinux = await inspectSelinux(run);
 }

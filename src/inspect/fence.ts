@@ -1,7 +1,9 @@
-/** Whether the fence runs on this node. The fence is not asked: a process that hangs would not say so. */
+/** Whether the fence runs on this node, and what it has done. The fence is not asked: a process that hangs would not say so. */
 import { readFileSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
+import { errorText } from '../base/errors.ts';
 import { isDown, noAnswerOf } from '../ctdb/daemon.ts';
+import { type FenceReport, readFenceReport } from '../ctdb/fence-report.ts';
 import { readRunState } from '../ctdb/node-state.ts';
 import { outputOf, runCtdb } from '../ctdb/tool.ts';
 import { FENCE_TITLE } from '../fence/launcher.ts';
@@ -21,7 +23,7 @@ export async function findFence(run: RunCommand): Promise<FenceProcess | undefin
   const [outcome, runState] = await Promise.all([runCtdb(run, ['getpid']), readRunState(run)]);
   const ctdbdPid = outputOf(outcome);
   if (ctdbdPid === undefined && isDown(noAnswerOf(outcome))) return undefined;
-  const processes = unlessGone(listProcesses, 'EACCES', 'EPERM') ?? [];
+  const processes = visibleProcesses();
   const fences = processes.filter((one) => isFence(one, ctdbdPid));
   const running = fences.find(({ state }) => !/t/i.test(state));
   if (running !== undefined) return { state: 'running', pid: running.pid };
@@ -34,12 +36,40 @@ export async function findFence(run: RunCommand): Promise<FenceProcess | undefin
   return { state: 'absent', reason: 'none is connected to ctdbd' };
 }
 
+/** `unread` says why the report cannot be read. */
+export type FoundReport = FenceReport & { readonly unread?: string };
+
+/** Also while ctdbd hangs. Undefined where CTDB does not run, and where no fence has written one. */
+export async function findFenceReport(run: RunCommand): Promise<FoundReport | undefined> {
+  const outcome = await runCtdb(run, ['getpid']);
+  if (outputOf(outcome) === undefined && isDown(noAnswerOf(outcome))) return undefined;
+  const fence = (): ProcessEntry | undefined => visibleProcesses().find((one) => isFence(one, undefined));
+  const ctdbdPid = outputOf(outcome) ?? ctdbdOf(fence()?.pid);
+  try {
+    return ctdbdPid === undefined ? undefined : readFenceReport(Number(ctdbdPid));
+  } catch (error) {
+    return { unread: errorText(error) };
+  }
+}
+
+const visibleProcesses = (): ProcessEntry[] => unlessGone(listProcesses, 'EACCES', 'EPERM') ?? [];
+
+const readOf = (pid: number, file: string): string | undefined =>
+  unlessGone(() => readFileSync(`/proc/${pid}/${file}`, 'latin1'), 'EACCES', 'EPERM');
+
+/** The pid of the ctdbd that a fence watches. */
+function ctdbdOf(fencePid: number | undefined): string | undefined {
+  return fencePid === undefined
+    ? undefined
+    : /(?:^|\0)CTDBD=(\d+)/.exec(readOf(fencePid, 'environ') ?? '')?.[1];
+}
+
 /** Any user can give a process that title, a host sees the fences of its containers, and test mode has several ctdbd. */
 function isFence({ pid, name, state }: ProcessEntry, ctdbdPid: string | undefined): boolean {
   if (name !== FENCE_TITLE || state === 'Z') return false;
-  const read = (file: string): string | undefined =>
-    unlessGone(() => readFileSync(`/proc/${pid}/${file}`, 'latin1'), 'EACCES', 'EPERM');
-  const status = read('status') ?? '';
+  const status = readOf(pid, 'status') ?? '';
   if (!/^Uid:\s*0\s/m.test(status) || /^NSpid:\s*\d+\t\d/m.test(status)) return false;
-  return ctdbdPid === undefined || (read('environ')?.split('\0').includes(`CTDBD=${ctdbdPid}`) ?? true);
+  return (
+    ctdbdPid === undefined || (readOf(pid, 'environ')?.split('\0').includes(`CTDBD=${ctdbdPid}`) ?? true)
+  );
 }

@@ -5,7 +5,9 @@ import { writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { writeFenceReport } from '../../src/ctdb/fence-report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
+import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
 import { runAdmin } from '../support/admin-command.ts';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
@@ -22,6 +24,7 @@ import { spawnTied, temporaryDirectory } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
 
 const PREFIX = 'ctdb_etcd_lock_';
+const FENCED = { cause: 'fence-no-etcd', reason: 'etcd is silent', since: '2026-01-01T00:00:00.000Z' };
 
 /** Runs it; every text must be one that all readers take. */
 async function metrics(bench, env = {}) {
@@ -194,10 +197,31 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
     },
   );
 
+  test('tells what the fence has reported, as do status and the plugin', async () => {
+    await using bench = await LockBench.make(cluster, settings);
+    await using ctdbd = await FakeCtdbd.start({});
+    const tool = await toolFor(bench, ctdbd.process);
+    const say = async (...args) => (await runAdmin(args, { ...bench.environment, ...tool })).stdout;
+    assert.equal(valueOf(await metrics(bench, tool), 'fenced'), undefined);
+    writeFenceReport(ctdbd.process.pid, {});
+    assert.equal(valueOf(await metrics(bench, tool), 'fenced'), 0);
+    assert.equal(JSON.parse(await say('status', '--json')).fenced, null);
+
+    writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
+    const read = await metrics(bench, tool);
+    assert.equal(valueOf(read, 'fenced'), 1);
+    assert.equal(valueOf(read, 'fenced_since_timestamp_seconds', { cause: FENCED.cause }), 1_767_225_600);
+    const { node_state, fenced } = JSON.parse(await say('status', '--json'));
+    assert.deepEqual([node_state, fenced], ['fenced', FENCED]);
+    assert.match(await say('status'), /^Node +fenced .*etcd is silent \[fence-no-etcd\]$/m);
+    assert.match(await say('check', '--plugin'), /^CTDB LOCK CRITICAL .*etcd is silent.*\[ctdb-fenced\]/);
+  });
+
   test('docs/operations.md lists every metric with its meaning, and no other', async () => {
     await using bench = await LockBench.make(cluster, settings);
-    using ctdbd = await processNamed(bench, 'ctdbd');
-    const env = { ...bench.environment, ...(await toolFor(bench, ctdbd)) };
+    await using ctdbd = await FakeCtdbd.start({});
+    writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
+    const env = { ...bench.environment, ...(await toolFor(bench, ctdbd.process)) };
     const holder = await bench.hold();
     const { stdout } = await runAdmin(['status', '--openmetrics'], env);
     await holder.release();

@@ -39,6 +39,22 @@ tests:
     alert_rule_test:
       - { eval_time: 20m, alertname: CtdbLockFree }
 
+  - name: a node is fenced for three minutes
+    interval: 1m
+    input_series:
+      - series: 'ctdb_etcd_lock_fenced_since_timestamp_seconds{instance="fs1",cause="fence-no-etcd"}'
+        values: _x5 290x2 stale
+    alert_rule_test:
+      - { eval_time: 4m, alertname: CtdbNodeFenced }
+      - eval_time: 5m
+        alertname: CtdbNodeFenced
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: fs1, cause: fence-no-etcd }
+            exp_annotations:
+              summary: 'fs1 is fenced, and serves no files: fence-no-etcd'
+              description: The node comes back by itself when the cause has ended. Run "ctdb_etcd_lock status" there.
+      - { eval_time: 9m, alertname: CtdbNodeFenced }
+
   - name: sick
     interval: 1m
     input_series:

@@ -12,6 +12,8 @@ import * as lease from './checks/lease.ts';
 import * as lockString from './checks/lock-string.ts';
 import * as nodes from './checks/nodes.ts';
 import * as selinux from './checks/selinux.ts';
+import * as shares from './checks/shares.ts';
+import * as silence from './checks/silence.ts';
 import * as start from './checks/start.ts';
 import * as store from './checks/store.ts';
 import * as versions from './checks/versions.ts';
@@ -54,10 +56,14 @@ const CHECKS: readonly Check[] = [
   failover.checkOutage,
   failover.checkKeepalive,
   failover.checkEtcdOutage,
+  fence.checkFenced,
   fence.checkFenceRuns,
   fence.checkFenceSettings,
   fence.checkSameKeepalive,
   fence.checkAddressesDropped,
+  silence.checkUndercutKeepalive,
+  silence.checkLongRecovery,
+  shares.checkCachingShares,
   selinux.checkSelinux,
 ];
 

@@ -25,7 +25,7 @@ export function pluginLine(status: CommandStatus, text: string, numbers: readonl
   return `${line}${numbers.length === 0 ? '' : ` | ${numbers.join(' ')}`}\n`;
 }
 
-const UNKNOWNS = ['ctdb-unknown', 'fence-unknown'];
+const UNKNOWNS = ['ctdb-unknown', 'fence-unknown', 'samba-unknown'];
 
 /**
  * The state is unknown after a timeout, for a user who may not read the configuration or a file that it names, and when
@@ -49,12 +49,12 @@ export function pluginResult(
 }
 
 /**
- * The texts of problems, then of warnings, those about bugs of etcd last: they stay until etcd is upgraded, and must not
- * take the room of what is new. Without any, the text names the holder of the lock, and the fence.
+ * That the node is fenced, then the texts of problems, then of warnings, those about bugs of etcd last: they stay until etcd
+ * is upgraded, and must not take the room of what is new. Without any, the text names the holder of the lock, and the fence.
  */
 function textsOf(findings: readonly Finding[], facts: Facts): string[] {
   const rank = ({ verdict, id }: Finding): number =>
-    ['problem', 'warning'].indexOf(verdict) + (id === 'version-bug' ? 1 : 0);
+    id === 'ctdb-fenced' ? -1 : ['problem', 'warning'].indexOf(verdict) + (id === 'version-bug' ? 1 : 0);
   const urgent = findings.filter(needsAction).toSorted((a, b) => rank(a) - rank(b));
   if (urgent.length === 0)
     return [

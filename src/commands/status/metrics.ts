@@ -1,6 +1,6 @@
 import type { CertificateExpiry } from '../../inspect/tls/expiry.ts';
 import type { Probe } from '../../inspect/endpoint.ts';
-import type { FenceProcess } from '../../inspect/fence.ts';
+import type { FenceProcess, FoundReport } from '../../inspect/fence.ts';
 import type { CtdbLeader } from '../../ctdb/leader.ts';
 import { type LockView, leaseText } from '../../inspect/lock-view.ts';
 import { printable } from '../../cli/output.ts';
@@ -28,6 +28,8 @@ const HELP = {
   ctdb_up: '1 when ctdbd on this node answers the program ctdb; absent on a machine without CTDB.',
   fence_running: '1 when the fence runs on this node; absent when unknown, and before the first recovery.',
   fence_enabled: '0 with fence = no; absent where CTDB does not run.',
+  fenced: '1 while the fence keeps this node from serving, also while ctdbd hangs; absent when unknown.',
+  fenced_since_timestamp_seconds: 'When the fence stopped this node, Unix time; absent unless it is fenced.',
   member_reachable: '1 when the member answered, with the configured TLS settings and credentials.',
   member_round_trip_seconds: 'Response time of the member.',
   member_has_leader: '1 when the member knows a raft leader.',
@@ -45,6 +47,7 @@ export interface Observation {
   readonly view?: LockView;
   readonly leader?: CtdbLeader;
   readonly fence?: FenceProcess | undefined;
+  readonly report?: FoundReport | undefined;
   readonly isFenceEnabled?: boolean;
   /** By endpoint; undefined for an endpoint that does not answer. */
   readonly members?: readonly (readonly [endpoint: string, probe: Probe | undefined])[];
@@ -78,6 +81,7 @@ export function metricsText(seen: Observation): string {
         : leader && leader.kind !== 'silent',
     fence_running: fence?.state === 'running' || (fence?.state === 'absent' ? false : undefined),
     fence_enabled: fence && seen.isFenceEnabled,
+    ...fencedMetrics(seen.report),
     ...memberMetrics(members),
     certificate_expiry_timestamp_seconds: certificates.map(({ kind, where, subject, expiresAtMs }) => [
       { kind, where, subject: printable(subject) },
@@ -103,6 +107,15 @@ export function metricsText(seen: Observation): string {
     ];
   });
   return [...lines, '# EOF', ''].join('\n');
+}
+
+function fencedMetrics(report: FoundReport | undefined): Metrics {
+  if (report === undefined || report.unread !== undefined) return {};
+  const { fenced } = report;
+  return {
+    fenced: fenced !== undefined,
+    fenced_since_timestamp_seconds: fenced && [[{ cause: fenced.cause }, seconds(Date.parse(fenced.since))]],
+  };
 }
 
 function lockMetrics({ contenders, revision }: LockView): Metrics {

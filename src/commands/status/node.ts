@@ -1,8 +1,9 @@
 /** This node: whether it serves, its fence, and the nodes that it misses. */
 import type { RunCommand } from '../../base/command.ts';
 import { type Output, paint, printable, type Style } from '../../cli/output.ts';
+import type { FenceReport } from '../../ctdb/fence-report.ts';
 import { type NodeState, readNodeState } from '../../ctdb/node-state.ts';
-import { type FenceProcess, findFence } from '../../inspect/fence.ts';
+import { type FenceProcess, findFence, findFenceReport } from '../../inspect/fence.ts';
 import { type KnownNode, type NodeStatus, readNodeStatus } from '../../ctdb/nodes.ts';
 import type { Lock } from '../../inspect/lock.ts';
 import { readKnownNodes } from '../node-name.ts';
@@ -11,6 +12,7 @@ import { describeNodesDown, downStateOf } from '../nodes-down.ts';
 /** Where CTDB does not run, only `isFenceEnabled` is defined. */
 export interface NodeView {
   readonly state: NodeState | undefined;
+  readonly fenced: FenceReport['fenced'];
   readonly fence: FenceProcess | undefined;
   readonly isFenceEnabled: boolean;
   readonly nodes: readonly NodeStatus[] | undefined;
@@ -18,13 +20,17 @@ export interface NodeView {
 }
 
 export async function readNode({ config }: Lock, run: RunCommand): Promise<NodeView> {
-  const [state, fence, nodes, known] = await Promise.all([
+  const [told, report, fence, nodes, known] = await Promise.all([
     readNodeState(run),
+    findFenceReport(run),
     findFence(run),
     readNodeStatus(run),
     readKnownNodes(run),
   ]);
-  return { state, fence, isFenceEnabled: config.fence, nodes, known };
+  const fenced = report?.fenced;
+  // To ctdbd a fenced node is only banned, and it may hang.
+  const state = fenced === undefined || told === 'stopped' ? told : 'fenced';
+  return { state, fenced, fence, isFenceEnabled: config.fence, nodes, known };
 }
 
 const NODE_STATES: Readonly<Record<NodeState, string>> = {
@@ -57,7 +63,8 @@ function nodesText({ nodes, known }: NodeView): [Style, string] {
 }
 
 export function nodeFields(node: NodeView, out: Output): [label: string, value: string][] {
-  const { state, fence, isFenceEnabled } = node;
+  const { state, fenced, fence, isFenceEnabled } = node;
+  const why = fenced && `fenced since ${fenced.since}: ${fenced.reason} [${fenced.cause}]`;
   const field = (label: string, [style, text]: [Style, string]): [string, string] => [
     label,
     paint(out, style, printable(text)),
@@ -66,16 +73,20 @@ export function nodeFields(node: NodeView, out: Output): [label: string, value: 
     ...(state
       ? [
           field('Nodes', nodesText(node)),
-          field('Node', [state === 'serving' ? 'green' : 'red', NODE_STATES[state]]),
+          field('Node', [
+            state === 'serving' ? 'green' : 'red',
+            (state === 'fenced' ? why : undefined) ?? NODE_STATES[state],
+          ]),
         ]
       : []),
     ...(fence ? [field('Fence', fenceText(fence, isFenceEnabled))] : []),
   ];
 }
 
-export function nodeJson({ state, fence, isFenceEnabled, nodes }: NodeView): object {
+export function nodeJson({ state, fenced, fence, isFenceEnabled, nodes }: NodeView): object {
   return {
     node_state: state ?? null,
+    fenced: fenced ? { cause: fenced.cause, reason: fenced.reason, since: fenced.since } : null,
     fence: fence ? { pid: null, reason: null, ...fence, enabled: isFenceEnabled } : null,
     nodes:
       nodes?.map((node) => ({

@@ -14,7 +14,7 @@ import {
 } from '../context.ts';
 import { withMemberOnly } from '../joined.ts';
 import { readKnownNodes } from '../node-name.ts';
-import { findFence } from '../../inspect/fence.ts';
+import { findFence, findFenceReport } from '../../inspect/fence.ts';
 import { WAITS_FOR_PEERS } from '../../inspect/connection.ts';
 import { ctdbLeader } from '../../ctdb/leader.ts';
 import { findV2Lock } from '../../etcd/v2-lock.ts';
@@ -187,9 +187,10 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
       (found) => withPnn(found, host.hostName, run),
       catchEtcdError,
     );
-    const [leader, fence, probed] = await Promise.all([
+    const [leader, fence, report, probed] = await Promise.all([
       ctdbLeader(run),
       findFence(run),
+      findFenceReport(run),
       Promise.all(
         each.map(async (member) => {
           const probe = await probeEndpoint(member, lock, clock);
@@ -202,6 +203,7 @@ async function statusAsMetrics(args: Args<'status'>, context: CommandContext): P
       certificates: [...(await certificatesOf(config.tls)), ...probed.flatMap(({ sent }) => sent)],
       ...(lock.runsCtdb && { leader }),
       fence,
+      report,
       isFenceEnabled: config.fence,
       members: probed.map(
         ({ endpoint, probe }) => [endpoint, probe instanceof EtcdError ? undefined : probe] as const,

@@ -1,13 +1,15 @@
 /** Whether something stops this node when it is cut off. See "Self-fencing" in docs/safety.md. */
 import { marginMsOf } from '../../../config/timing.ts';
+import { giveUpMs } from '../../../ctdb/give-up.ts';
 import { parseLockString } from '../../../ctdb/lock-string.ts';
-import { DEFAULT_TUNABLES, nodeTimeoutOf } from '../../../ctdb/tunables.ts';
+import { DEFAULT_TUNABLES } from '../../../ctdb/tunables.ts';
 import { longestRefreshMs } from '../../../fence/timing.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { nodeName } from '../../node-name.ts';
-import { type Findings, note, ok, warning } from '../finding.ts';
+import { type Findings, note, ok, problem, warning } from '../finding.ts';
 import { keepaliveText } from './failover.ts';
+import { raiseText, silenceLimitsOf } from './silence.ts';
 
 /**
  * True when the lock that ctdbd runs with, or would start with, is not this program. Samba's helper has the same path.
@@ -17,6 +19,23 @@ export function usesAnotherLock({ conf, daemon, lockString, program }: CtdbFacts
   if (daemon?.state !== 'running' && (conf.refused ?? conf.unread) !== undefined) return false;
   const { kind } = daemon?.state === 'running' ? parseLockString(daemon.lock) : lockString;
   return kind !== 'helper' || program === 'script';
+}
+
+export function* checkFenced({ ctdb, fenceReport }: Facts): Findings {
+  const { fenced, unread } = fenceReport ?? {};
+  if (fenced !== undefined)
+    yield problem(
+      'ctdb-fenced',
+      `this node is fenced since ${fenced.since}, and serves no files: ${fenced.reason} (${fenced.cause})`,
+      'it comes back by itself when that has ended',
+    );
+  // Without a fence, `checkFenceRuns` has said enough.
+  if (unread !== undefined && ctdb?.fence?.state === 'running')
+    yield warning(
+      'fence-unknown',
+      `cannot find out whether this node is fenced: ${unread}`,
+      'run check as root, where ctdbd runs',
+    );
 }
 
 export function* checkFenceRuns({ config, ctdb }: Facts): Findings {
@@ -43,17 +62,19 @@ export function* checkFenceRuns({ config, ctdb }: Facts): Findings {
 }
 
 /** Something has to stop a leader that is cut off: the fence, or the loss of the lock before it can recover alone. */
-export function* checkFenceSettings({ config, ctdb }: Facts): Findings {
+export function* checkFenceSettings(facts: Facts): Findings {
+  const { config, ctdb } = facts;
   if (config === undefined || ctdb?.tunables === undefined || ctdb.lockString.kind !== 'helper') return;
   const { tunables } = ctdb;
-  const { earliestMs } = nodeTimeoutOf(tunables);
+  const limits = silenceLimitsOf(tunables, facts);
+  const earliestMs = giveUpMs(limits);
   if (!config.fence) {
     const deadlineMs = config.ttlMs - marginMsOf(config.ttlMs);
     if (deadlineMs > earliestMs)
       yield warning(
         'ctdb-unfenced',
         `with fence = no, a leader that is cut off causes a split brain: it holds the lock for ${Math.round(deadlineMs / 100) / 10} s, and recovers alone after ${earliestMs / 1_000} s`,
-        'remove fence = no, lower lock_ttl, or raise KeepaliveLimit',
+        `remove fence = no, lower lock_ttl, or ${raiseText(limits, (ms) => ms >= deadlineMs)}`,
       );
     return;
   }
@@ -64,13 +85,12 @@ export function* checkFenceSettings({ config, ctdb }: Facts): Findings {
       'remove EnableBans from ctdb.tunables, and run ctdb setvar EnableBans 1',
     );
   const longestMs = longestRefreshMs(earliestMs);
+  const raise = `${raiseText(limits, (ms) => longestRefreshMs(ms) >= config.refreshMs)} on all nodes`;
   if (config.refreshMs > longestMs)
     yield warning(
       'fence-slow-refresh',
-      `with refresh = ${config.refreshMs / 1_000} and ${keepaliveText(tunables)}, the fence cannot tell a dead leader from a partition in time, and stops this node in both cases`,
-      longestMs < 1_000
-        ? 'raise KeepaliveLimit on all nodes'
-        : `set refresh = ${Math.floor(longestMs / 1_000)} or less on all nodes, or raise KeepaliveLimit`,
+      `with refresh = ${config.refreshMs / 1_000} and a silent node given up after ${earliestMs / 1_000} s, the fence cannot tell a dead leader from a partition in time, and stops this node in both cases`,
+      longestMs < 1_000 ? raise : `set refresh = ${Math.floor(longestMs / 1_000)} or less, or ${raise}`,
     );
 }
 

@@ -1,0 +1,101 @@
+/** How long a node may be silent, and what needs it to be silent for longer. */
+import { formatMebibytes } from '../../../cli/output.ts';
+import { giveUpMs, type SilenceLimits, tcpTimeoutMs } from '../../../ctdb/give-up.ts';
+import { nodeTimeoutOf, type Tunables } from '../../../ctdb/tunables.ts';
+import { limitsOf } from '../../../fence/timing.ts';
+import type { Facts } from '../../../inspect/facts.ts';
+import { type Findings, warning } from '../finding.ts';
+
+// What 1 Gbit/s carries.
+const BYTES_PER_MS = 125_000;
+
+const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;
+
+export function silenceLimitsOf(tunables: Tunables, { fenceRisks }: Facts): SilenceLimits {
+  return {
+    keepaliveMs: nodeTimeoutOf(tunables).earliestMs,
+    controlTimeoutMs: tunables.ControlTimeout * 1_000,
+    tcpRetries: fenceRisks?.tcpRetries,
+  };
+}
+
+/** Names each limit that is too short: raising only the keepalive does not help beyond the other two. */
+export function raiseText(limits: SilenceLimits, isEnough: (giveUpMs: number) => boolean): string {
+  const { keepaliveMs, controlTimeoutMs, tcpRetries } = limits;
+  const names = [
+    !isEnough(keepaliveMs) && 'KeepaliveLimit',
+    controlTimeoutMs > 0 && !isEnough(controlTimeoutMs) && 'ControlTimeout',
+    tcpRetries !== undefined && !isEnough(tcpTimeoutMs(tcpRetries)) && 'net.ipv4.tcp_retries2',
+  ];
+  return `raise ${names.filter((name) => name !== false).join(' and ')}`;
+}
+
+/** The limits of a node on which the fence acts; undefined on any other. */
+function fencedLimitsOf(facts: Facts): SilenceLimits | undefined {
+  const { config, ctdb } = facts;
+  if (config?.fence !== true || ctdb?.tunables === undefined || ctdb.lockString.kind !== 'helper')
+    return undefined;
+  return silenceLimitsOf(ctdb.tunables, facts);
+}
+
+/** Each fence counts with the limits of its own node, and takes them for those of the others. */
+export function* checkUndercutKeepalive(facts: Facts): Findings {
+  const limits = fencedLimitsOf(facts);
+  if (limits === undefined) return;
+  const { keepaliveMs, controlTimeoutMs, tcpRetries } = limits;
+  const effect = `before the keepalive's ${seconds(keepaliveMs)}, so a shorter fault stops this node, and a node with a higher value can lose writes`;
+  if (tcpRetries === undefined) {
+    if (facts.fenceRisks !== undefined)
+      yield warning(
+        'fence-unknown',
+        'cannot find out whether net.ipv4.tcp_retries2 undercuts the keepalive',
+        'make /proc/sys/net readable for check, and for CTDB',
+      );
+  } else if (tcpTimeoutMs(tcpRetries) < keepaliveMs) {
+    let enough = tcpRetries;
+    while (tcpTimeoutMs(enough) < keepaliveMs) enough += 1;
+    yield warning(
+      'ctdb-undercut',
+      `with net.ipv4.tcp_retries2 = ${tcpRetries} the kernel gives a silent node up after ${seconds(tcpTimeoutMs(tcpRetries))}, ${effect}`,
+      `set net.ipv4.tcp_retries2 to ${enough} or more on all nodes, or shorten the keepalive`,
+    );
+  }
+  if (controlTimeoutMs > 0 && controlTimeoutMs < keepaliveMs)
+    yield warning(
+      'ctdb-undercut',
+      `with ControlTimeout=${controlTimeoutMs / 1_000} smbd gives a silent node up ${effect}`,
+      `set ControlTimeout above ${keepaliveMs / 1_000} in ctdb.tunables on all nodes, or shorten the keepalive`,
+    );
+}
+
+/** ctdbd does not answer pings while it copies a database. A fence that stops its node then aborts the recovery. */
+export function* checkLongRecovery(facts: Facts): Findings {
+  const limits = fencedLimitsOf(facts);
+  if (limits === undefined) return;
+  const allowedMs = giveUpMs(limits);
+  const loop = facts.fenceReport?.recoveryLoop;
+  if (loop !== undefined && allowedMs <= loop.giveUpMs) {
+    yield warning(
+      'ctdb-recovery-loop',
+      `at ${loop.at} the fence aborted a recovery again and again, because nodes were silent for too long in it, and the next recovery can go the same way`,
+      `run ${loop.command}, and set the same in ctdb.tunables on all nodes`,
+    );
+    return;
+  }
+  const { largestDatabase: database, lastRecoveryMs = 0 } = facts.fenceRisks ?? {};
+  const copyMs = (database?.bytes ?? 0) / BYTES_PER_MS;
+  // A whole recovery is several silences long, so it is held against the whole limit.
+  const isEnough = (ms: number): boolean =>
+    copyMs <= Math.max(0, limitsOf(ms).patienceMs) && lastRecoveryMs <= ms;
+  if (isEnough(allowedMs)) return;
+  const { patienceMs } = limitsOf(allowedMs);
+  const sign =
+    database !== undefined && copyMs > patienceMs
+      ? `${database.name} has ${formatMebibytes(database.bytes)}, which take ${seconds(copyMs)} at 1 Gbit/s`
+      : `the last recovery took ${seconds(lastRecoveryMs)}`;
+  yield warning(
+    'ctdb-long-recovery',
+    `${sign}; if a node is silent for ${seconds(patienceMs)} in a recovery, the fence aborts it again and again`,
+    `${raiseText(limits, isEnough)} on all nodes; accept this warning if ctdb recover stops no node under full load`,
+  );
+}

@@ -1,0 +1,22 @@
+/** What on this node can make the fence act too often, or do harm. */
+import type { RunCommand } from '../base/command.ts';
+import { readTcpRetries } from '../ctdb/give-up.ts';
+import { findLargestDatabase, readLastRecoveryMs } from '../ctdb/recovery.ts';
+import { unlessGone } from '../process/process-table.ts';
+import { inspectShares } from './shares.ts';
+
+export type FenceRisks = Awaited<ReturnType<typeof inspectFenceRisks>>;
+
+export async function inspectFenceRisks(run: RunCommand) {
+  const [shares, largestDatabase, lastRecoveryMs] = await Promise.all([
+    inspectShares(run),
+    findLargestDatabase(run),
+    readLastRecoveryMs(run),
+  ]);
+  return {
+    shares,
+    largestDatabase,
+    lastRecoveryMs,
+    tcpRetries: unlessGone(readTcpRetries, 'EACCES', 'EPERM'),
+  };
+}

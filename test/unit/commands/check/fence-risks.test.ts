@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { diagnosticText } from '../../../../src/base/diagnostic.ts';
+import { runChecks } from '../../../../src/commands/check/checklist.ts';
+import { needsAction } from '../../../../src/commands/check/finding.ts';
+import { pluginResult } from '../../../../src/commands/check/plugin.ts';
+import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tunables.ts';
+import { healthyFacts } from '../../../support/facts.ts';
+
+function factsOf({ config, tunables, risks, report, ctdb }) {
+  const facts = healthyFacts();
+  Object.assign(facts.config, { fence: true, refreshMs: 1_000, ...config });
+  Object.assign(facts.ctdb, { tunables: { ...DEFAULT_TUNABLES, ...tunables }, ...ctdb });
+  // Then the advice on the holder's lease and on the leader timeout stays out of it.
+  facts.view.contenders = [];
+  facts.ctdb.conf.leaderTimeoutS = undefined;
+  return { ...facts, fenceReport: report, fenceRisks: { tcpRetries: 15, shares: { caching: [] }, ...risks } };
+}
+
+const FAST = { KeepaliveInterval: 1, KeepaliveLimit: 6 };
+const database = (megabytes) => ({ largestDatabase: { name: 'locking.tdb', bytes: megabytes * 1e6 } });
+const LOOP = { recoveryLoop: { at: 'noon', giveUpMs: 6_000, command: 'the command' } };
+const CEPH = { shares: { caching: [{ share: 'data', cephConf: '/c.conf' }] } };
+const HANGS = { shares: { caching: [], unknown: 'testparm hangs' } };
+const SLOW = { ttlMs: 300_000, refreshMs: 30_000 };
+const FENCED = { fenced: { cause: 'fence-ctdbd', reason: 'it hangs', since: 'noon' } };
+
+for (const [changes, ids, text = /^/] of [
+  [{}, ''],
+  [{ risks: { tcpRetries: 5 } }, 'ctdb-undercut', /12\.6 s.* to 6 or more/],
+  [{ risks: { tcpRetries: 6 } }, ''],
+  [{ risks: { tcpRetries: 5 }, tunables: FAST }, ''],
+  [{ risks: { tcpRetries: undefined } }, 'fence-unknown'],
+  [{ tunables: { ControlTimeout: 24 } }, 'ctdb-undercut'],
+  [{ tunables: { ControlTimeout: 25 } }, ''],
+  [{ tunables: { ControlTimeout: 0 } }, ''],
+  [{ tunables: { KeepaliveLimit: 20 } }, 'ctdb-undercut', /ControlTimeout above 100/],
+
+  [{ config: SLOW }, 'fence-slow-refresh', /raise KeepaliveLimit on/],
+  [
+    { config: { ...SLOW, refreshMs: 70_000 } },
+    'fence-slow-refresh',
+    /raise KeepaliveLimit and ControlTimeout on/,
+  ],
+  [
+    { config: SLOW, tunables: { KeepaliveLimit: 10 }, risks: { tcpRetries: 6 } },
+    'fence-slow-refresh ctdb-undercut',
+    /raise net.ipv4.tcp_retries2 on/,
+  ],
+  [{ config: { fence: false }, tunables: { ControlTimeout: 5 } }, 'ctdb-unfenced', /raise ControlTimeout$/],
+
+  [{ tunables: FAST, risks: database(490) }, ''],
+  [{ tunables: FAST, risks: database(510) }, 'ctdb-long-recovery', /locking.tdb.*raise KeepaliveLimit on/],
+  [{ risks: database(2_500) }, ''],
+  [{ risks: database(2_800) }, 'ctdb-long-recovery'],
+  [{ tunables: FAST, risks: { lastRecoveryMs: 5_900 } }, ''],
+  [{ tunables: FAST, risks: { lastRecoveryMs: 13_000 } }, 'ctdb-long-recovery', / 13 s/],
+  [{ tunables: FAST, report: LOOP, risks: database(510) }, 'ctdb-recovery-loop', /run the command/],
+  [{ report: LOOP }, ''],
+  [{ config: { fence: false }, risks: { ...database(9_000), ...CEPH } }, ''],
+
+  [{ risks: CEPH }, 'samba-ceph-cache', /\[data\].*\/c.conf/],
+  [{ risks: HANGS }, 'samba-unknown', /testparm hangs/],
+  [{ risks: HANGS, ctdb: { daemon: { state: 'stopped' } } }, ''],
+
+  [{ report: FENCED }, 'ctdb-fenced', /noon.*it hangs.*fence-ctdbd/],
+  [{ report: { unread: 'denied' }, ctdb: { fence: { state: 'running', pid: 7 } } }, 'fence-unknown'],
+])
+  test(`${JSON.stringify(changes)} gives ${ids || 'no warning'}`, () => {
+    const found = runChecks(factsOf(changes)).filter(needsAction);
+    assert.equal(found.map(({ id }) => id).join(' '), ids);
+    if (found.length > 0) assert.match(diagnosticText(found[0]), text);
+  });
+
+test('the plugin says first that the node is fenced, also when its time is over', () => {
+  const facts = {
+    ...factsOf({ report: FENCED }),
+    discoveryFailure: { id: 'srv-dns', message: 'x'.repeat(800) },
+  };
+  const run = { isComplete: false, timeoutMs: 10_000, tookMs: 10_000 };
+  const { status, line } = pluginResult(facts, runChecks(facts), run);
+  assert.deepEqual([status, /\[[\w-]+\]/.exec(line)[0]], [2, '[ctdb-fenced]']);
+});
