@@ -173,6 +173,8 @@ for (const shell of ['dash', 'bash']) {
         const others = [
           'CTDB LOCK UNKNOWN - no result within 20 s',
           'CTDB LOCK WARNING - node 2 [ctdb-node-down]',
+          'CTDB LOCK WARNING - a [ctdb-undercut]; b [samba-ceph-cache]',
+          'CTDB LOCK CRITICAL - a [ctdb-fenced]',
         ];
         for (const line of [OK, WARNING, CRITICAL, ...others]) {
           prints(line);
@@ -183,10 +185,10 @@ for (const shell of ['dash', 'bash']) {
         }
       }
       assert.deepEqual(statuses, {
-        '': [0, 0, 0, 0, 0],
-        never: [0, 0, 0, 0, 0],
-        critical: [0, 0, 1, 0, 0],
-        warning: [0, 1, 1, 0, 0],
+        '': [0, 0, 0, 0, 0, 0, 0],
+        never: [0, 0, 0, 0, 0, 0, 0],
+        critical: [0, 0, 1, 0, 0, 0, 0],
+        warning: [0, 1, 1, 0, 0, 0, 0],
       });
     });
 
