@@ -2,7 +2,6 @@
 import type { RunCommand } from '../base/command.ts';
 import { systemReason } from '../base/errors.ts';
 import type { Log } from '../base/log.ts';
-import type { HolderRecord } from '../lock/holder-record.ts';
 import { hostAddresses } from '../process/addresses.ts';
 import { askCtdbd, hearLeader, tellCtdbd } from './announce.ts';
 import { askCtdbConfig } from './conf.ts';
@@ -11,15 +10,16 @@ import { isLoneStart, loneWaitMs } from './lone-start.ts';
 import { LoneWait } from './lone-wait.ts';
 import { PROFILES } from './profiles.ts';
 
-// For ctdbd, and again for `ctdb-config`. Together they leave more than 1 s of the time for the answer to etcd.
-const ASK_MS = 1_000;
+// Half of the time for the answer: a machine that has just booted is busy.
+const ASK_MS = 2_000;
+const CONFIG_MS = 1_000;
 
 // A working ctdbd answers within a few milliseconds. The lock is free by then, so only this process waits.
 const TELL_MS = 300;
 
 /** CTDB's default where its program does not tell. Before 4.16 there is no such option, and an election takes 3 s. */
 async function leaderTimeoutMs(run: RunCommand): Promise<number> {
-  const inTime: RunCommand = (command, args) => run(command, args, ASK_MS);
+  const inTime: RunCommand = (command, args) => run(command, args, CONFIG_MS);
   const answer = await askCtdbConfig(inTime, 'get', 'cluster', 'leader timeout');
   return ((answer?.code === 0 && Number(answer.value)) || PROFILES.default.leaderTimeoutS) * 1_000;
 }
@@ -69,10 +69,13 @@ export class Candidate {
     return false;
   }
 
-  /** What names this node in the holder's record, once `mayTake` has answered. */
-  get node(): Pick<HolderRecord, 'pnn' | 'addresses'> {
+  /**
+   * What names this node in the holder's record, once `mayTake` has answered. Its number would not: a retired node, or one of
+   * another cluster, can have the same.
+   */
+  get addresses(): readonly string[] | undefined {
     const self = this.#state?.nodes.find(({ pnn }) => pnn === this.#state?.pnn);
-    return { pnn: self?.pnn, addresses: self === undefined ? hostAddresses() : [self.address] };
+    return self === undefined ? hostAddresses() : [self.address];
   }
 
   onHeld(): void {

@@ -91,12 +91,15 @@ export async function viewLock(
   return { directory, clusterId: header.clusterId, revision: header.revision, contenders };
 }
 
-/** Adds the holder's PNN, where its record has none and CTDB on this node can tell it. */
+/** Adds the holder's PNN, where CTDB on this node can tell it. Records of earlier helpers have it. */
 export async function withPnn(view: LockView, ownHost: string, run: RunCommand): Promise<LockView> {
   const [holder, ...others] = view.contenders;
   if (holder?.record == null || holder.record.pnn !== undefined) return view;
   const { host, addresses } = holder.record;
-  const pnn = await (host === ownHost ? ownPnn(run) : pnnOfHost(host, run, addresses));
+  // Several nodes can share this host, and its name often resolves to a loopback address.
+  const isHere = host === ownHost;
+  const listed = isHere && addresses === undefined ? undefined : await pnnOfHost(host, run, addresses);
+  const pnn = listed ?? (isHere ? await ownPnn(run) : undefined);
   return { ...view, contenders: [{ ...holder, record: { ...holder.record, pnn } }, ...others] };
 }
 

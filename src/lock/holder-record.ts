@@ -4,7 +4,7 @@ import type { ProcessIdentity } from './local-host.ts';
 export interface HolderRecord {
   readonly node: string;
   readonly host: string;
-  /** CTDB's number of the node, if ctdbd has told it. Else `status` adds it. */
+  /** CTDB's number of the node; only earlier helpers wrote it, and `status` adds it. */
   readonly pnn: number | undefined;
   /**
    * By these the fence finds the holder's node: its address in CTDB, or all addresses of the host. Only in the record of a

@@ -88,7 +88,7 @@ void describe("the holder's record [real time]", () => {
     await using ctdbd = await startNode();
     assert.equal(await ctdbd.elect(), '0');
     const record = await ctdbd.record();
-    assert.deepEqual([record.pnn, record.addresses], [0, '10.98.0.1']);
+    assert.equal(record.addresses, '10.98.0.1');
     const nodes = [{ address: '10.98.0.2' }, { address: '10.98.0.1' }];
     assert.equal(nodeOfHolder(parseHolder(JSON.stringify(record)), nodes), nodes[1]);
   });
@@ -98,7 +98,7 @@ void describe("the holder's record [real time]", () => {
     const fromMs = performance.now();
     assert.equal(await ctdbd.elect(), '0');
     assertWithin(ANSWER_MS, performance.now() - fromMs);
-    assert.equal((await ctdbd.record()).pnn, undefined);
+    assert.notEqual((await ctdbd.record()).addresses, '10.98.0.1');
     await ctdbd.until('it is logged', () => ctdbd.lines('warn-unnamed').length === 1);
   });
 });

@@ -54,6 +54,8 @@ test('CTDB tells the number of the holder: by the address of its host, or the ow
       .record.pnn;
   assert.equal(await pnn({}, 'fs1'), 1);
   assert.equal(await pnn({}, 'fs2'), 0);
+  assert.equal(await pnn({ addresses: '10.0.0.2' }, 'fs2'), 1);
+  assert.equal(await pnn({ addresses: '10.0.0.9' }, 'fs1'), undefined);
   assert.equal(await pnn({ host: 'fs3' }, 'fs1'), undefined);
   assert.equal(await pnn({ pnn: 5 }, 'fs1'), 5);
 });
