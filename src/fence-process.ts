@@ -9,6 +9,7 @@ import { findLockName } from './config/lock-name.ts';
 import { timingOf } from './config/timing.ts';
 import { findCaller, socketOf } from './ctdb/caller.ts';
 import { ControlClient } from './ctdb/control.ts';
+import { keepFenceReport } from './ctdb/fence-report.ts';
 import { ProtocolError } from './ctdb/packet.ts';
 import { makeMembers } from './etcd/make-members.ts';
 import { withEndpoints } from './etcd/srv.ts';
@@ -127,6 +128,12 @@ export async function runFence(
     now: () => clock.now(),
     log,
     machine: makeMachine(ctdbdPid, run, onFailure),
+    report: keepFenceReport(ctdbdPid, (error) => {
+      if (hasExited(ctdbdPid)) return;
+      onFailure(
+        `Cannot tell status and monitoring whether this node is fenced: ${errorText(error)}; check the directory of ctdbd's socket`,
+      );
+    }),
     watchLock: (onView) => readLock(settings, clock, log, onView),
     readIsEnabled: (onValue) => void settings.isEnabled().then(onValue),
   };

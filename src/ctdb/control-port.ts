@@ -13,6 +13,8 @@ export interface DaemonState {
   readonly nodes: readonly DaemonNode[];
   /** The nodes among which the last recovery of this node divided the records: those that were active, and lmasters. */
   readonly vnnMap: readonly number[];
+  /** Differs for each attempt at a recovery. */
+  readonly generation: number;
   /** False from the start of ctdbd, a ban or a `ctdb stop` until a leader has recovered this node. */
   readonly isRecovered: boolean;
   /** False from the start of ctdbd until the end of its first recovery. */
@@ -23,6 +25,8 @@ export interface DaemonState {
   readonly isFrozen: boolean;
   /** By `ctdb stop`. */
   readonly isStopped: boolean;
+  /** Its last monitor event has failed, so it gets no public address. No such event runs while the node is frozen. */
+  readonly isUnhealthy: boolean;
   readonly runState: 'starting' | 'running' | 'shutdown';
   /** The whole length of the present ban; 0 without one. */
   readonly banS: number;
@@ -32,11 +36,16 @@ export interface DaemonState {
   readonly deadMs: number;
   /** KeepaliveInterval: a node can be given up this much later than `deadMs`. */
   readonly intervalMs: number;
-  /** Those that ctdbd manages, wherever they are now. */
+  /** ControlTimeout; see `give-up.ts`. */
+  readonly controlTimeoutMs: number;
+  /** Those that CTDB puts on nodes, wherever they are now. None with `[failover] disabled`, where it would not put one back. */
   readonly publicAddresses: readonly string[];
 }
 
-/** `inactive`: banned or stopped for some time to come. `waiting`: serves nothing yet, but the next recovery can change that. */
+/**
+ * `inactive`: banned or stopped for some time to come. `waiting`: yields to a node that serves. It serves nothing until the
+ * next recovery, or has just woken from a stall.
+ */
 export type Standing = 'inactive' | 'waiting' | 'serving';
 
 /** Messages among the fences, and from `handover` to them. Other releases read them too: add fields, change none. */
@@ -48,7 +57,16 @@ export type Note =
       readonly standing: Standing;
       readonly for: readonly number[];
     }
+  | ResetNote
   | Handover;
+
+/** To a node that is back: the sender lost it so long ago, and has served throughout. The lower rank yields. */
+export interface ResetNote {
+  readonly kind: 'reset';
+  readonly pnn: number;
+  readonly rank: number;
+  readonly agoMs: number;
+}
 
 export interface Handover {
   readonly kind: 'handover';
@@ -64,13 +82,20 @@ export interface DaemonListener {
   /** The leader's broadcast of each second; undefined announces an election. CTDB before 4.16 has neither. */
   onLeader(pnn: number | undefined): void;
   onNote(note: Note): void;
+  /** The leader has finished a recovery, and has moved the public addresses. */
+  onRecovered?(): void;
 }
 
 /** No call has a timeout: silence is what the fence measures. */
 export interface Daemon {
   readState(onState: (state: DaemonState) => void): void;
-  /** Calls back only if the other node's ctdbd has answered. */
-  ping(pnn: number, onAnswer: () => void): void;
+  /** One control only. Calls back if the flags of a node differ from those of the last state. */
+  checkNodes(onChange: () => void): void;
+  /**
+   * Calls back only if the other node's ctdbd has answered, with the silence that its tunables allow. That is Infinity until
+   * the first pings have told of them.
+   */
+  ping(pnn: number, onAnswer: (giveUpMs: number) => void): void;
   send(to: number | 'all', note: Note): void;
   /** Replaces a running ban, also a longer one. 0 lifts it. */
   ban(pnn: number, seconds: number): void;

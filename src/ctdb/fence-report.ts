@@ -2,10 +2,10 @@
  * What the fence tells the commands, in a file beside ctdbd's socket. A file can be read while ctdbd hangs, and outlives a
  * fence that is started again. Other releases read it too: add fields, change none.
  */
-import { readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { rename, writeFile } from 'node:fs/promises';
 import { unlessGone } from '../process/process-table.ts';
-import { socketOf } from './caller.ts';
+import { besideSocket } from './caller.ts';
 
 /** Instants are in ISO 8601. */
 export interface FenceReport {
@@ -29,26 +29,42 @@ export interface FenceReport {
   };
 }
 
-/** `ctdbd` differs for each start of ctdbd, also where its pid is always the same. */
-function placeOf(ctdbdPid: number): { readonly path: string; readonly ctdbd: string } {
-  const socket = socketOf(ctdbdPid);
-  return { path: join(dirname(socket), 'etcd_fence.json'), ctdbd: `${ctdbdPid} ${statSync(socket).mtimeMs}` };
-}
+const FILE = 'etcd_fence.json';
 
 /**
  * Undefined when no fence of this ctdbd has written one, as a fence of release 1.3.0 does not.
  * @throws when it cannot be read
  */
 export function readFenceReport(ctdbdPid: number): FenceReport | undefined {
-  const place = placeOf(ctdbdPid);
+  const place = besideSocket(ctdbdPid, FILE);
   const text = unlessGone(() => readFileSync(place.path, 'utf8'));
   const { ctdbd, ...report } = JSON.parse(text ?? '{}') as FenceReport & { ctdbd?: string };
   return ctdbd === place.ctdbd ? report : undefined;
 }
 
-/** @throws when it cannot be written */
-export function writeFenceReport(ctdbdPid: number, report: FenceReport): void {
-  const { path, ctdbd } = placeOf(ctdbdPid);
-  writeFileSync(`${path}.new`, JSON.stringify({ ctdbd, ...report }));
-  renameSync(`${path}.new`, path);
+/** Does not block, because the disk may be what has stopped the node. */
+export async function writeFenceReport(ctdbdPid: number, report: FenceReport): Promise<void> {
+  const { path, ctdbd } = besideSocket(ctdbdPid, FILE);
+  await writeFile(`${path}.new`, JSON.stringify({ ctdbd, ...report }));
+  await rename(`${path}.new`, path);
+}
+
+/** Returns the function that changes fields of the report. What an earlier fence has reported stays until then. */
+export function keepFenceReport(
+  ctdbdPid: number,
+  onError: (error: unknown) => void,
+): (changes: FenceReport) => void {
+  let report: FenceReport = {};
+  try {
+    report = readFenceReport(ctdbdPid) ?? {};
+  } catch {
+    // It is replaced, and a failure to write is reported.
+  }
+  let writing = Promise.resolve();
+  const change = (changes: FenceReport): void => {
+    report = { ...report, ...changes };
+    writing = writing.then(() => writeFenceReport(ctdbdPid, report)).catch(onError);
+  };
+  change({});
+  return change;
 }

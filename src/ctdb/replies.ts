@@ -1,9 +1,9 @@
 /** The data in ctdbd's replies and messages (samba, ctdb/protocol/protocol_types.c). A wrong length is a `ProtocolError`. */
 import { SocketAddress } from 'node:net';
-import type { DaemonNode, Note } from './control-port.ts';
+import type { DaemonNode, DaemonState, Note } from './control-port.ts';
 import { ProtocolError } from './packet.ts';
 
-const FLAG = { disconnected: 0x1, deleted: 0x10, stopped: 0x20 };
+const FLAG = { disconnected: 0x1, unhealthy: 0x2, deleted: 0x10, stopped: 0x20 };
 const FAMILY = { inet: 2, inet6: 10 };
 const ADDRESS_BYTES = 28;
 
@@ -32,7 +32,7 @@ function addressOf(entry: Buffer): string {
   return new SocketAddress({ family: 'ipv6', address }).address;
 }
 
-export function nodesOf(data: Buffer): (DaemonNode & { readonly isStopped: boolean })[] {
+export function nodesOf(data: Buffer): (DaemonNode & Pick<DaemonState, 'isStopped' | 'isUnhealthy'>)[] {
   return entriesOf('the node map', data, 8 + ADDRESS_BYTES).flatMap((entry) => {
     const has = (flag: number): boolean => (entry.readUInt32LE(4) & flag) !== 0;
     if (has(FLAG.deleted)) return [];
@@ -41,6 +41,7 @@ export function nodesOf(data: Buffer): (DaemonNode & { readonly isStopped: boole
       address: addressOf(entry),
       isDisconnected: has(FLAG.disconnected),
       isStopped: has(FLAG.stopped),
+      isUnhealthy: has(FLAG.unhealthy),
     };
   });
 }
@@ -54,10 +55,12 @@ export function publicAddressesOf(data: Buffer): { pnn: number; address: string;
   }));
 }
 
-export function vnnMapOf(data: Buffer): { isRecovered: boolean; vnnMap: number[] } {
+export function vnnMapOf(data: Buffer): Pick<DaemonState, 'generation' | 'isRecovered' | 'vnnMap'> {
   const INVALID_GENERATION = 1;
+  const generation = wordOf('the VNN map', data, 0);
   return {
-    isRecovered: wordOf('the VNN map', data, 0) !== INVALID_GENERATION,
+    generation,
+    isRecovered: generation !== INVALID_GENERATION,
     vnnMap: entriesOf('the VNN map', data.subarray(4), 4).map((entry) => entry.readUInt32LE(0)),
   };
 }
@@ -77,14 +80,15 @@ export function noteOf(data: Buffer): Note | undefined {
   } catch {
     throw new ProtocolError('a note of another fence is not JSON');
   }
-  const { kind, pnn, standing, from, to, off, timeoutMs } = note;
+  const { kind, pnn, standing, rank, agoMs, from, to, off, timeoutMs } = note;
   const areNumbers = (...lists: unknown[]): boolean =>
     lists.every((list) => Array.isArray(list) && list.every(Number.isInteger));
-  if (kind !== 'standing' && kind !== 'handover') return undefined;
-  const isWhole =
-    kind === 'standing'
-      ? areNumbers([pnn], note['for']) && [INACTIVE, 'waiting', 'serving'].includes(standing as string)
-      : areNumbers([from, timeoutMs], to, off);
+  if (kind !== 'standing' && kind !== 'reset' && kind !== 'handover') return undefined;
+  const isWhole = {
+    standing: areNumbers([pnn], note['for']) && [INACTIVE, 'waiting', 'serving'].includes(standing as string),
+    reset: areNumbers([pnn, rank, agoMs]),
+    handover: areNumbers([from, timeoutMs], to, off),
+  }[kind];
   if (!isWhole) throw new ProtocolError(`a note of the kind ${kind} is incomplete`);
   return (standing === INACTIVE ? { ...note, standing: 'inactive' } : note) as unknown as Note;
 }

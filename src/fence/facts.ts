@@ -1,4 +1,4 @@
-/** What the rule knows. `observer.ts` makes it from the answers of ctdbd, the other nodes and etcd. */
+/** What the rule knows. */
 import type { Standing } from '../ctdb/control-port.ts';
 import type { Limits } from './timing.ts';
 
@@ -21,6 +21,11 @@ export interface Peer {
 export interface Self extends Pick<Peer, 'pnn' | 'silentMs' | 'hasVote'> {
   /** `unknown`: ctdbd has never answered. `new`: it has had no recovery yet, so it has served nothing. */
   readonly stage: 'unknown' | 'new' | 'running' | 'shutdown';
+  /** By `ctdb stop` or a ban, whoever has asked for it, and until a recovery has taken it back. */
+  readonly isInactive: boolean;
+  /** By `ctdb stop`. */
+  readonly isStopped: boolean;
+  /** Its standing is `serving`. */
   readonly isServing: boolean;
   readonly mayLead: boolean;
   /** Its recovery daemon has led, and has neither resigned nor heard of an election since. */
@@ -34,7 +39,8 @@ export interface Holder {
   readonly isRenewing: boolean | undefined;
 }
 
-export interface Facts {
+/** From the answers of ctdbd, the other nodes and etcd. */
+export interface Observation {
   readonly limits: Limits;
   readonly self: Self;
   readonly peers: readonly Peer[];
@@ -45,6 +51,17 @@ export interface Facts {
   /** The node whose broadcasts arrive now, while this node is not in recovery mode. */
   readonly leader: number | undefined;
   readonly lastLeader: number | undefined;
+  /** False before CTDB 4.16. */
+  readonly hasBroadcasts: boolean;
+}
+
+export interface Facts extends Observation {
+  /** The fence has stopped this node, and no recovery has taken it back yet. */
+  readonly isFenced: boolean;
+  /** From `resets.ts`. */
+  readonly outrankedBy: number | undefined;
+  /** From `step-down.ts`. */
+  readonly stepsDown: boolean;
 }
 
 export const isLost = ({ link, silentMs }: Peer, { patienceMs }: Limits): boolean =>

@@ -1,19 +1,16 @@
 /** Sees to it that the cluster can get a leader. It stops no node, so `fence = no` does not turn it off. */
 import type { Log } from '../base/log.ts';
-import type { Daemon, Handover } from '../ctdb/control-port.ts';
+import type { Daemon, DaemonState, Handover } from '../ctdb/control-port.ts';
+import { isLost, type Observation } from './facts.ts';
 import type { Machine } from './machine.ts';
-import { type Limits, QUIET_MS } from './timing.ts';
-
-// The lock has to be free when the other nodes find this one lost. They would take its renewals for the far side of a
-// partition, and stop.
-const RELEASE_AHEAD_MS = 1_500;
+import { BAN_S, type Limits, QUIET_MS } from './timing.ts';
 
 // Between taking the lock and its first broadcast, a leader can wait 30 s for a silent node (RecoverTimeout).
 const LEADERLESS_MS = 40_000;
 const LOOK_MS = 5_000;
 
 interface Tools {
-  readonly daemon: Pick<Daemon, 'turnLeaderRoleOn'>;
+  readonly daemon: Pick<Daemon, 'callElection' | 'resign' | 'turnLeaderRoleOn'>;
   readonly machine: Pick<Machine, 'helpers' | 'endHelper'>;
   readonly now: () => number;
   readonly log: Pick<Log, 'error' | 'warning' | 'notice'>;
@@ -27,22 +24,47 @@ export class LeaderCare {
   #helpers = new Map<number, number>();
   #hasReleased = false;
   #roleOnAtMs = Infinity;
+  /** The sender of the last broadcast, unless an election has begun since. */
+  #leader: number | undefined;
+  readonly #onHungRelease: () => void;
 
-  constructor(tools: Tools) {
+  /** @param onHungRelease called when it has released the lock of a ctdbd that does not answer */
+  constructor(tools: Tools, onHungRelease: () => void) {
     this.#tools = tools;
-  }
-
-  get hasBroadcasts(): boolean {
-    return this.#lookedAtMs !== undefined;
+    this.#onHungRelease = onHungRelease;
   }
 
   /** @param pnn undefined in an election */
   onBroadcast(pnn: number | undefined): void {
-    if (pnn === undefined && this.hasBroadcasts) return;
+    this.#leader = pnn;
+    if (pnn === undefined && this.#lookedAtMs !== undefined) return;
     this.#lookedAtMs = this.#tools.now();
     this.#helpers.clear();
   }
 
+  /** A leader that others have stopped or banned resigns. CTDB would keep the lock for up to 2 s. */
+  onState({ pnn, isStopped, banS }: DaemonState): void {
+    if (this.#leader !== pnn || !(isStopped || banS > BAN_S)) return;
+    this.#leader = undefined;
+    this.#tools.daemon.resign();
+  }
+
+  /** For a node that may serve while the lock is free. CTDB would wait for `leader timeout`, and for each silent node. */
+  onFreeLock({ peers, limits }: Observation): void {
+    if (!peers.some((peer) => peer.pnn === this.#leader && isLost(peer, limits))) return;
+    this.#leader = undefined;
+    this.#tools.daemon.callElection('this');
+  }
+
+  /** Ends the holder. False if there is none on this node. */
+  release(): boolean {
+    const { machine } = this.#tools;
+    const helpers = machine.helpers();
+    for (const pid of helpers) machine.endHelper(pid);
+    return helpers.length > 0;
+  }
+
+  /** `handover` of release 1.3.0 turns the leader roles of other nodes off, and can lose its node before it turns them on. */
   onHandover({ from, to, off, timeoutMs }: Handover, ownPnn: number | undefined): void {
     const { now, log } = this.#tools;
     this.#roleOnAtMs = ownPnn !== undefined && off.includes(ownPnn) ? now() + timeoutMs : Infinity;
@@ -54,8 +76,8 @@ export class LeaderCare {
   }
 
   /** @param silentMs for how long the local ctdbd has owed an answer */
-  step(silentMs: number, { patienceMs }: Limits): void {
-    const { daemon, machine, now, log } = this.#tools;
+  step(silentMs: number, { releaseMs }: Limits): void {
+    const { daemon, now, log } = this.#tools;
     if (now() >= this.#roleOnAtMs) {
       this.#roleOnAtMs = Infinity;
       daemon.turnLeaderRoleOn();
@@ -67,15 +89,14 @@ export class LeaderCare {
     if (silentMs < QUIET_MS) {
       this.#hasReleased = false;
       this.#endHolderThatDoesNotLead();
-    } else if (silentMs >= Math.max(patienceMs - RELEASE_AHEAD_MS, patienceMs / 2) && !this.#hasReleased) {
+    } else if (silentMs >= releaseMs && !this.#hasReleased) {
       this.#hasReleased = true;
-      for (const pid of machine.helpers()) {
-        machine.endHelper(pid);
-        log.error(
-          'lost-ctdbd',
-          `Lock lost - ctdbd on this node has not answered for ${Math.round(silentMs / 1_000)} s, so the lock is released for the other nodes`,
-        );
-      }
+      if (!this.release()) return;
+      log.error(
+        'lost-ctdbd',
+        `Lock lost - ctdbd on this node has not answered for ${Math.round(silentMs / 1_000)} s, so the lock is released for the other nodes`,
+      );
+      this.#onHungRelease();
     }
   }
 

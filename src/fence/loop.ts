@@ -2,12 +2,16 @@
 import type { Disposer } from '../base/clock.ts';
 import type { Log } from '../base/log.ts';
 import type { Daemon, DaemonListener, DaemonState, Note, Standing } from '../ctdb/control-port.ts';
-import { type Facts, isLost } from './facts.ts';
+import type { FenceReport } from '../ctdb/fence-report.ts';
+import type { Facts } from './facts.ts';
 import { LeaderCare } from './leader-care.ts';
 import type { LockView } from './lock-watch.ts';
 import type { Machine } from './machine.ts';
-import { Observer } from './observer.ts';
+import { isInactive, Observer } from './observer.ts';
+import { Reporter } from './reporter.ts';
+import { Resets } from './resets.ts';
 import { type Cause, decide, type Verdict } from './rule.ts';
+import { StepDown } from './step-down.ts';
 import { Stop } from './stop.ts';
 import { BAN_S, PING_MS, QUIET_MS, RENEW_MS, STEP_MS } from './timing.ts';
 
@@ -16,38 +20,39 @@ export interface FenceTools {
   readonly machine: Machine;
   readonly now: () => number;
   readonly log: Pick<Log, 'error' | 'warning' | 'notice' | 'detail'>;
+  /** Changes these fields of the report. Never throws or blocks. */
+  readonly report: (changes: FenceReport) => void;
   /** Reads the lock until the result is called. */
   readonly watchLock: (onView: (view: LockView) => void) => Disposer;
   /** Reads the key `fence` anew. Calls back within `STEP_MS`. */
   readonly readIsEnabled: (onValue: (isEnabled: boolean) => void) => void;
 }
 
-const BECAUSE: Record<Cause, string> = {
-  'fence-ctdbd': 'its own ctdbd does not answer',
-  'fence-no-etcd': 'etcd cannot show who holds the cluster lock',
-  'fence-other-side': 'the cluster lock is held on that side',
-  'fence-half-cut': 'that side still reaches other nodes and goes on serving',
-  'fence-no-lock': 'nobody holds the cluster lock',
-};
-
 export class Fence implements DaemonListener {
   readonly #tools: FenceTools;
   readonly #observer: Observer;
+  readonly #resets: Resets;
+  readonly #stepDown = new StepDown();
   readonly #stop: Stop;
   readonly #leaderCare: LeaderCare;
+  readonly #reporter: Reporter;
   #stopWatching: Disposer | undefined;
   #askedAtMs = -Infinity;
   #verdict: Verdict = 'serve';
   /** When the key `fence` was read for the present cause. */
   #readAtMs = -Infinity;
-  /** The rule has a cause, and the key `fence` allows to act on it. */
+  /** The rule has a cause that needs a ban, and the key `fence` allows to act on it. */
   #hasCause = false;
 
   constructor(tools: FenceTools) {
     this.#tools = tools;
-    this.#observer = new Observer(tools.daemon, tools.now);
+    this.#observer = new Observer(tools);
+    this.#resets = new Resets(tools.daemon, tools.now, this.#observer);
     this.#stop = new Stop(tools);
-    this.#leaderCare = new LeaderCare(tools);
+    this.#reporter = new Reporter(tools);
+    this.#leaderCare = new LeaderCare(tools, () => {
+      this.#reporter.onInterruption(this.#observer.state, this.#observer.limits);
+    });
   }
 
   /** ctdbd has answered, and was understood. */
@@ -61,20 +66,20 @@ export class Fence implements DaemonListener {
     const nowMs = this.#tools.now();
     const { state, limits } = observer;
     const silentMs = observer.silentMs(nowMs);
-    if (this.#stop.phase === 'freezing' || nowMs - this.#askedAtMs >= PING_MS - STEP_MS / 2) this.#ask();
+    this.#stop.step();
+    const isHurried = this.#stop.isFenced && this.#stop.phase !== 'frozen';
+    if (isHurried || nowMs - this.#askedAtMs >= PING_MS - STEP_MS / 2) this.#ask();
+    // A recovery can leave a stopped node out before the next ping is due.
+    else if (silentMs === 0) this.#tools.daemon.checkNodes(this.#ask);
     if (state?.nodes.length !== 1) this.#leaderCare.step(silentMs, limits);
 
-    const isCalm = silentMs < QUIET_MS && observer.quietNodes(nowMs).length === 0;
-    if (isCalm || state === undefined || observer.stage === 'new') this.close();
-    else if (this.#stopWatching === undefined) {
-      observer.resetLock();
-      this.#stopWatching = this.#tools.watchLock(observer.onLock.bind(observer));
-    }
-    this.#follow(observer.facts(nowMs));
+    if (silentMs >= QUIET_MS || observer.quietNodes(nowMs).length > 0) this.#watchLock();
+    else this.close();
+    this.#follow();
     if (state !== undefined && this.#hasCause && silentMs >= limits.marginMs / 2)
       this.#stop.withoutCtdbd(state);
     // CTDB before 4.16 takes the lock only inside a recovery, so none can be deferred there.
-    if (this.#verdict === 'no-holder' && this.#leaderCare.hasBroadcasts) this.#stop.deferRecovery();
+    if (this.#verdict === 'no-holder' && observer.hasBroadcasts) this.#stop.deferRecovery();
   }
 
   /** Stops reading etcd. */
@@ -88,9 +93,15 @@ export class Fence implements DaemonListener {
     this.#observer.onBroadcast(pnn);
   }
 
+  /** CTDB sends no gratuitous ARP for an address that a paused node has kept while another node had it too. */
+  onRecovered(): void {
+    if (!this.#stop.isFenced) this.#tools.daemon.announceAddresses();
+  }
+
   onNote(note: Note): void {
     const { state } = this.#observer;
     if (note.kind === 'handover') this.#leaderCare.onHandover(note, state?.pnn);
+    else if (note.kind === 'reset') this.#resets.onNote(note);
     else if (state !== undefined && note.pnn !== state.pnn) {
       this.#observer.onStanding(note.pnn, note.standing);
       for (const { pnn, isDisconnected } of state.nodes)
@@ -98,29 +109,70 @@ export class Fence implements DaemonListener {
     }
   }
 
-  #ask(): void {
+  readonly #ask = (): void => {
+    this.#askedAtMs = this.#tools.now();
+    this.#observer.ask(this.#onState);
+  };
+
+  readonly #onState = (state: DaemonState): void => {
     const { daemon, now } = this.#tools;
-    this.#askedAtMs = now();
-    this.#observer.ask((state) => {
-      this.#stop.onState(state, this.#hasCause);
-      const quiet = this.#observer.quietNodes(now());
-      if (quiet.length > 0)
-        daemon.send('all', { kind: 'standing', pnn: state.pnn, standing: this.#standing(state), for: quiet });
-    });
+    const [observer, stop] = [this.#observer, this.#stop];
+    stop.onState(state, this.#hasCause);
+    if (isInactive(state) && !stop.isFenced) this.#follow();
+    this.#leaderCare.onState(state);
+    this.#reporter.onState(state, stop.isFenced);
+    if (stop.isFenced || !state.isRecovered) this.#resets.clear();
+    else this.#resets.onState(state);
+    const quiet = observer.quietNodes(now());
+    if (quiet.length === 0) return;
+    this.#watchLock();
+    daemon.send('all', { kind: 'standing', pnn: state.pnn, standing: this.#standing(state), for: quiet });
+  };
+
+  #watchLock(): void {
+    const observer = this.#observer;
+    if (observer.stage === 'unknown' || observer.stage === 'new') this.close();
+    else if (this.#stopWatching === undefined) {
+      observer.resetLock();
+      this.#stopWatching = this.#tools.watchLock((view) => {
+        observer.onLock(view);
+        if (view.holder !== undefined) return;
+        const facts = this.#facts();
+        if (facts.self.isServing && decide(facts) === 'no-holder') this.#leaderCare.onFreeLock(facts);
+      });
+    }
   }
 
   /** With a cause, the ban is ahead of the note in ctdbd's socket, also if the state does not show it yet. */
   #standing({ isRecovered, runState, isStopped, banS, mayBan }: DaemonState): Standing {
     if (isStopped || banS > BAN_S || (mayBan && this.#hasCause)) return 'inactive';
     const isServing = isRecovered && runState === 'running' && !(mayBan && this.#stop.isFenced);
-    return isServing ? 'serving' : 'waiting';
+    return isServing && !this.#observer.hasOverslept(this.#tools.now()) ? 'serving' : 'waiting';
   }
 
-  #follow(facts: Facts): void {
+  #facts(): Facts {
+    const { state } = this.#observer;
+    const nowMs = this.#tools.now();
+    const observation = this.#observer.observe(
+      nowMs,
+      state !== undefined && this.#standing(state) === 'serving',
+    );
+    return Object.assign(observation, {
+      isFenced: this.#stop.isFenced,
+      outrankedBy: this.#resets.outrankedBy,
+      stepsDown: this.#stepDown.update(state, observation, nowMs),
+    });
+  }
+
+  #follow(): void {
     const { now, log, readIsEnabled } = this.#tools;
+    const facts = this.#facts();
     const verdict = decide(facts);
-    if (verdict !== this.#verdict)
+    if (verdict !== this.#verdict) {
       log.detail('info-fence', () => `Fence: ${verdict}, from ${JSON.stringify(facts)}`);
+      // A cause that follows it needs a ban, and must not wait for the next reading of the key.
+      if (this.#verdict === 'fence-inactive' && facts.isFenced) this.#readAtMs = -Infinity;
+    }
     this.#verdict = verdict;
     if (verdict === 'serve' || verdict === 'no-holder') {
       this.#hasCause = false;
@@ -130,35 +182,20 @@ export class Fence implements DaemonListener {
       readIsEnabled((isEnabled) => {
         if (this.#readAtMs !== readAtMs) return; // the cause has ended meanwhile
         const isNew = isEnabled && !this.#hasCause;
-        this.#hasCause = isEnabled;
+        this.#hasCause = isEnabled && verdict !== 'fence-inactive';
         if (isNew) this.#begin(verdict, facts);
       });
     }
   }
 
   #begin(cause: Cause, facts: Facts): void {
-    const { log } = this.#tools;
-    const wasFenced = this.#stop.isFenced;
-    this.#stop.begin(cause === 'fence-ctdbd' ? this.#observer.state : undefined);
-    this.#ask();
-    if (wasFenced) return;
-    const lost = facts.peers.filter((peer) => isLost(peer, facts.limits)).map(({ pnn }) => pnn);
-    const nodes =
-      lost.length === 0 ? 'the other nodes' : `node${lost.length === 1 ? '' : 's'} ${lost.join(', ')}`;
-    log.error(
-      cause,
-      `Fencing this node, which stops serving files: it cannot reach ${nodes}, and ${BECAUSE[cause]}; it comes back by itself`,
-    );
     const { state } = this.#observer;
-    if (state === undefined)
-      log.error(
-        'fence-failed',
-        'Cannot remove the public addresses: ctdbd has never told this fence of them; if it stays silent, power this node off',
-      );
-    else if (!state.mayBan)
-      log.error(
-        'fence-failed',
-        'Cannot ban this node, so only its sessions are killed: EnableBans is 0; stop CTDB here, and set EnableBans=1',
-      );
+    // The addresses of an inactive node move only when CTDB has released them, because the leader still reaches it.
+    this.#stop.begin(cause === 'fence-inactive' ? [] : state?.publicAddresses);
+    if (cause === 'fence-ctdbd' && state !== undefined) this.#stop.withoutCtdbd(state);
+    this.#ask();
+    // CTDB releases the lock of a banned node too, but not while its recovery daemon waits for silent nodes.
+    if (cause === 'fence-unhealthy') this.#leaderCare.release();
+    this.#reporter.onStop(cause, facts, state);
   }
 }

@@ -3,27 +3,47 @@ import { statSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
 import { errorText } from '../base/errors.ts';
 import { RECOVERD } from '../ctdb/caller.ts';
-import { listProcesses, openFilesOf, unlessGone } from '../process/process-table.ts';
+import { readTcpRetries } from '../ctdb/give-up.ts';
+import { listProcesses, openFilesOf, threadNamesOf, unlessGone } from '../process/process-table.ts';
 
 /** No method throws. */
 export interface Machine {
-  /** Kills the sessions of smbd. */
-  endSessions(): void;
+  /**
+   * Kills the sessions of smbd. One that may have acknowledged writes in its memory is only told to exit, unless `isForced`.
+   * @returns whether there was such a one
+   */
+  endSessions(isForced: boolean): boolean;
   /** They write nothing more, and their clients do not notice. */
   suspendSessions(): void;
   removeAddresses(addresses: readonly string[]): void;
   /** The pids of the helpers that CTDB's recovery daemon has started. Only the holder lives for more than seconds. */
   helpers(): number[];
   endHelper(pid: number): void;
+  /** Undefined if it cannot be read. */
+  tcpRetries(): number | undefined;
 }
 
 // A session is `smbd`, or `smbd[CLIENT]` from Samba 4.18 on. The other children of the listener have names of their own.
 const SMBD = /^smbd(\[|$)/;
 
+// A thread of libcephfs, which caches writes. Reading /proc/PID/maps instead could hang with the session.
+const CACHE_THREAD = /^msgr-worker-/;
+
 const FIND = "find smbd's sessions";
 
-// One process for all addresses, of which there can be hundreds.
-const REMOVE_SCRIPT = `printf 'address flush to %s\\n' "$@" | ip -force -batch -`;
+// One `ip` for all addresses, of which there can be hundreds. Without promote_secondaries the kernel would also remove the
+// later addresses of that subnet, so it is turned on meanwhile, as by CTDB's own release (samba, ctdb/config/functions).
+const REMOVE_SCRIPT = `
+changed=
+for device in $(printf 'address show to %s\\n' "$@" | ip -oneline -force -batch - | cut -d ' ' -f 2); do
+  file=/proc/sys/net/ipv4/conf/$device/promote_secondaries
+  [ "$(cat "$file")" = 0 ] && echo 1 >"$file" && changed="$changed $file"
+done
+printf 'address flush to %s\\n' "$@" | ip -force -batch -
+status=$?
+for file in $changed; do echo 0 >"$file"; done
+exit "$status"
+`;
 const REMOVE_TIMEOUT_MS = 10_000;
 
 /** The identities of CTDB's databases that a process has open. They are local files, so `stat` cannot hang. */
@@ -33,6 +53,8 @@ function databasesOf(pid: number): string[] {
     return file === undefined ? [] : `${file.dev}:${file.ino}`;
   });
 }
+
+const cachesWrites = (pid: number): boolean => threadNamesOf(pid).some((name) => CACHE_THREAD.test(name));
 
 /** @param onFailure gets what could not be done, with the reason and a remedy */
 export function makeMachine(ctdbdPid: number, run: RunCommand, onFailure: (what: string) => void): Machine {
@@ -60,8 +82,15 @@ export function makeMachine(ctdbdPid: number, run: RunCommand, onFailure: (what:
     return smbd.filter(({ parentPid }) => clients.includes(parentPid)).map(({ pid }) => pid);
   };
   return {
-    endSessions() {
-      for (const pid of attempt(FIND, sessions) ?? []) signal("kill smbd's sessions", pid, 'SIGKILL');
+    endSessions(isForced) {
+      const all = attempt(FIND, sessions) ?? [];
+      const spared = isForced ? [] : all.filter((pid) => attempt(FIND, () => cachesWrites(pid)));
+      for (const pid of all) {
+        // smbd takes up no further request after SIGTERM. If it waits for ctdbd, the library's threads still write back.
+        const names = spared.includes(pid) ? (['SIGTERM', 'SIGCONT'] as const) : (['SIGKILL'] as const);
+        for (const name of names) signal("kill smbd's sessions", pid, name);
+      }
+      return spared.length > 0;
     },
     suspendSessions() {
       for (const pid of attempt(FIND, sessions) ?? []) signal("suspend smbd's sessions", pid, 'SIGSTOP');
@@ -87,5 +116,6 @@ export function makeMachine(ctdbdPid: number, run: RunCommand, onFailure: (what:
     endHelper(pid) {
       signal('end the holder', pid, 'SIGTERM');
     },
+    tcpRetries: () => attempt('read tcp_retries2, so the fence counts without it', readTcpRetries),
   };
 }

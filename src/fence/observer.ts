@@ -1,9 +1,11 @@
-/** Pings the nodes, keeps what ctdbd and etcd have said and when, and makes the facts for the rule from it. */
+/** Pings the nodes, keeps what ctdbd and etcd have said and when, and makes the observation for the rule from it. */
 import type { Daemon, DaemonState, Standing } from '../ctdb/control-port.ts';
+import { giveUpMs } from '../ctdb/give-up.ts';
 import { nodeOfHolder } from '../ctdb/holder-node.ts';
-import type { Facts, Holder, Self } from './facts.ts';
+import type { Holder, Observation, Self } from './facts.ts';
 import { Link } from './link.ts';
 import type { LockView } from './lock-watch.ts';
+import type { Machine } from './machine.ts';
 import { type Limits, limitsOf, NEWS_MS } from './timing.ts';
 
 // A fence that has just started does not know for how long a node has been silent, so its first ping gets only this long.
@@ -19,23 +21,34 @@ function stageOf(state: DaemonState | undefined): Self['stage'] {
   return state.isRecovered || state.banS > 0 ? 'running' : 'new';
 }
 
+export const isInactive = ({ isStopped, banS, isRecovered, hasEverRecovered }: DaemonState): boolean =>
+  isStopped || banS > 0 || (hasEverRecovered && !isRecovered);
+
+interface Tools {
+  readonly daemon: Pick<Daemon, 'readState' | 'ping'>;
+  readonly machine: Pick<Machine, 'tcpRetries'>;
+  readonly now: () => number;
+}
+
 export class Observer {
-  readonly #daemon: Daemon;
-  readonly #now: () => number;
+  readonly #tools: Tools;
   #links = new Map<number, Link>();
   #state: DaemonState | undefined;
   #limits = ASSUMED_LIMITS;
+  #tcpRetries: number | undefined;
   /** Since when the local ctdbd owes its state. */
   #askedAtMs: number | undefined;
   #lock: LockView | undefined;
   #readingSinceMs = 0;
   #broadcast: { readonly pnn: number; readonly atMs: number } | undefined;
   #lastLeader: number | undefined;
+  /** The last change of the leader that a broadcast has shown. */
+  #change: { readonly from: number | undefined; readonly atMs: number } | undefined;
   #claimsLead = false;
+  #hasBroadcasts = false;
 
-  constructor(daemon: Daemon, now: () => number) {
-    this.#daemon = daemon;
-    this.#now = now;
+  constructor(tools: Tools) {
+    this.#tools = tools;
   }
 
   /** Undefined until ctdbd has answered once. */
@@ -51,6 +64,19 @@ export class Observer {
     return this.#limits;
   }
 
+  get lastLeader(): number | undefined {
+    return this.#lastLeader;
+  }
+
+  get hasBroadcasts(): boolean {
+    return this.#hasBroadcasts;
+  }
+
+  /** By the number of the other node. */
+  get links(): ReadonlyMap<number, Link> {
+    return this.#links;
+  }
+
   /** For how long the local ctdbd has owed an answer. */
   silentMs(nowMs: number): number {
     return nowMs - (this.#askedAtMs ?? nowMs);
@@ -59,36 +85,50 @@ export class Observer {
   /** Asks ctdbd for its state and pings the other nodes, unless it still owes the last state. */
   ask(onState: (state: DaemonState) => void): void {
     if (this.#askedAtMs !== undefined) return;
-    this.#daemon.readState((state) => {
+    this.#tools.daemon.readState((state) => {
       const isFirst = this.#state === undefined;
       this.#askedAtMs = undefined;
       this.#update(state);
-      if (isFirst) this.#ping(this.#now() - Math.max(0, this.#limits.patienceMs - FIRST_PING_MS));
+      if (isFirst) this.#ping(this.#tools.now() - Math.max(0, this.#limits.patienceMs - FIRST_PING_MS));
       onState(state);
     });
-    this.#askedAtMs = this.#now();
+    this.#askedAtMs = this.#tools.now();
     this.#ping(this.#askedAtMs);
   }
 
   #ping(sentAtMs: number): void {
     for (const [pnn, link] of this.#links) {
       const onAnswer = link.onPing(sentAtMs);
-      if (onAnswer !== undefined) this.#daemon.ping(pnn, onAnswer);
+      if (onAnswer !== undefined) this.#tools.daemon.ping(pnn, onAnswer);
     }
   }
 
   #update(state: DaemonState): void {
+    const nowMs = this.#tools.now();
     const links = new Map<number, Link>();
-    this.#limits = limitsOf(state.deadMs);
+    let shortestMs = Infinity;
     for (const { pnn, isDisconnected } of state.nodes) {
       if (pnn === state.pnn) continue;
-      const link = this.#links.get(pnn) ?? new Link();
+      const link = this.#links.get(pnn) ?? new Link(nowMs);
       links.set(pnn, link);
-      link.onState(isDisconnected, this.#limits, this.#now());
+      link.onState(isDisconnected, this.#limits, nowMs);
+      shortestMs = Math.min(shortestMs, link.giveUpMs);
     }
     if (!state.mayLead) this.#claimsLead = false;
-    this.#links = links;
-    this.#state = state;
+    const isFirst = this.#state === undefined;
+    [this.#links, this.#state] = [links, state];
+    // No limit matters while all nodes answer, so the kernel's is not read again and again.
+    if (isFirst || this.quietNodes(nowMs).length > 0) this.#tcpRetries = this.#tools.machine.tcpRetries();
+    const { deadMs: keepaliveMs, controlTimeoutMs } = state;
+    this.#limits = limitsOf(
+      Math.min(shortestMs, giveUpMs({ keepaliveMs, controlTimeoutMs, tcpRetries: this.#tcpRetries })),
+    );
+  }
+
+  /** It misses a node since its own stall. So it is the likely cause, and ranks below the nodes that serve. */
+  hasOverslept(nowMs: number): boolean {
+    for (const link of this.#links.values()) if (link.stallMs(nowMs) >= this.#limits.marginMs) return true;
+    return false;
   }
 
   /** The nodes that CTDB has as disconnected, or that owe an answer. */
@@ -101,19 +141,21 @@ export class Observer {
   /** @param pnn undefined in an election */
   onBroadcast(pnn: number | undefined): void {
     this.#claimsLead = pnn !== undefined && pnn === this.#state?.pnn;
+    this.#hasBroadcasts = true;
     if (pnn === undefined) return;
-    this.#broadcast = { pnn, atMs: this.#now() };
+    this.#broadcast = { pnn, atMs: this.#tools.now() };
+    if (pnn !== this.#lastLeader) this.#change = { from: this.#lastLeader, atMs: this.#broadcast.atMs };
     this.#lastLeader = pnn;
   }
 
   onStanding(pnn: number, standing: Standing): void {
-    this.#links.get(pnn)?.onStanding(standing, this.#now());
+    this.#links.get(pnn)?.onStanding(standing, this.#tools.now());
   }
 
   /** Forgets the lock, because the fence starts to read it anew. */
   resetLock(): void {
     this.#lock = undefined;
-    this.#readingSinceMs = this.#now();
+    this.#readingSinceMs = this.#tools.now();
   }
 
   onLock(view: LockView): void {
@@ -122,11 +164,15 @@ export class Observer {
     this.#lastLeader = nodeOfHolder(view.holder?.record, this.#state?.nodes ?? [])?.pnn ?? this.#lastLeader;
   }
 
-  facts(nowMs: number): Facts {
-    const state = this.#state;
+  observe(nowMs: number, isServing: boolean): Observation {
+    const [state, broadcast, lock] = [this.#state, this.#broadcast, this.#lock];
     const { pnn = -1, vnnMap = [], mayLead = true } = state ?? {};
-    const broadcast = this.#broadcast;
     const sender = broadcast !== undefined && nowMs - broadcast.atMs < NEWS_MS ? broadcast.pnn : undefined;
+    // A leader that is younger than the reading of a free lock is not one without the lock.
+    const freeAtMs = lock !== undefined && lock.holder === undefined ? lock.sentAtMs : Infinity;
+    const change = (this.#change?.atMs ?? -Infinity) >= freeAtMs ? this.#change : undefined;
+    const peers = [];
+    for (const [other, link] of this.#links) peers.push(link.peer(other, vnnMap.includes(other), nowMs));
     return {
       limits: this.#limits,
       self: {
@@ -135,18 +181,17 @@ export class Observer {
         silentMs: this.silentMs(nowMs),
         hasVote: vnnMap.includes(pnn),
         mayLead,
-        claimsLead: this.#claimsLead,
-        isServing: state?.isRecovered === true && state.runState === 'running',
+        claimsLead: this.#claimsLead && change === undefined,
+        isInactive: state !== undefined && isInactive(state),
+        isStopped: state?.isStopped === true,
+        isServing,
       },
-      peers: [...this.#links].map(([pnn, link]) => ({
-        pnn,
-        hasVote: vnnMap.includes(pnn),
-        ...link.facts(nowMs),
-      })),
+      peers,
       holder: this.#holder(sender, nowMs),
-      lockAgeMs: nowMs - (this.#lock?.sentAtMs ?? this.#readingSinceMs),
+      lockAgeMs: nowMs - (lock?.sentAtMs ?? this.#readingSinceMs),
       leader: state?.isRecovering === false ? sender : undefined,
-      lastLeader: this.#lastLeader,
+      lastLeader: change?.from ?? this.#lastLeader,
+      hasBroadcasts: this.#hasBroadcasts,
     };
   }
 
@@ -154,7 +199,7 @@ export class Observer {
     if (this.#lock === undefined) return { pnn: undefined, isRenewing: undefined };
     const { holder } = this.#lock;
     if (holder === undefined) return undefined;
-    // Helpers before 1.2.0 record no addresses, and nodes on one host share theirs. The leader's broadcast names them.
+    // The record of an earlier release may name no node. Then the leader's broadcast does.
     const pnn = nodeOfHolder(holder.record, this.#state?.nodes ?? [])?.pnn ?? sender;
     if (holder.hasMissedRenewal) return { pnn, isRenewing: false };
     // A renewal from before its node fell silent does not tell a partition from a death.

@@ -7,7 +7,15 @@ import type { Facts } from './facts.ts';
 import { type Situation, situationOf } from './situation.ts';
 
 /** The identifiers in docs/failure-guide.md. */
-export type Cause = 'fence-ctdbd' | 'fence-no-etcd' | 'fence-other-side' | 'fence-half-cut' | 'fence-no-lock';
+export type Cause =
+  | 'fence-ctdbd'
+  | 'fence-inactive'
+  | 'fence-reset'
+  | 'fence-unhealthy'
+  | 'fence-no-etcd'
+  | 'fence-other-side'
+  | 'fence-half-cut'
+  | 'fence-no-lock';
 
 /** `no-holder`: the node may serve, but if it is fenced, it must not come back at once by taking the lock. */
 export type Verdict = Cause | 'serve' | 'no-holder';
@@ -16,6 +24,9 @@ export type Verdict = Cause | 'serve' | 'no-holder';
 export const RULE: readonly (readonly [Verdict, (situation: Situation) => boolean])[] = [
   ['serve', (s) => s.isShuttingDown],
   ['fence-ctdbd', (s) => s.isCtdbdLost],
+  ['fence-inactive', (s) => s.isNewlyInactive],
+  ['fence-reset', (s) => s.yieldsAfterReset],
+  ['fence-unhealthy', (s) => s.stepsDown],
   ['serve', (s) => s.isNew || !s.isNodeLost],
   ['fence-no-etcd', (s) => s.lock === 'unreadable'],
   ['fence-other-side', (s) => s.countsAsHeld && s.holder === 'unreachable'],

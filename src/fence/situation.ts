@@ -17,6 +17,12 @@ export interface Situation extends Lock {
   /** Its ctdbd shuts down, and no node is silent. */
   readonly isShuttingDown: boolean;
   readonly isCtdbdLost: boolean;
+  /** Others have stopped or banned it, or an earlier fence has, and this fence has not ended its sessions yet. */
+  readonly isNewlyInactive: boolean;
+  /** A node that it had lost is back, both have served throughout, and the other ranks higher. */
+  readonly yieldsAfterReset: boolean;
+  /** It holds the lock, is unhealthy, and has lost all other nodes. */
+  readonly stepsDown: boolean;
   readonly isNodeLost: boolean;
   /** At the last moment an unproven key counts as both, so the node needs the permission for both cases. */
   readonly countsAsHeld: boolean;
@@ -46,6 +52,9 @@ export function situationOf(facts: Facts): Situation {
     isNew: self.stage === 'new',
     isShuttingDown: self.stage === 'shutdown' && peers.every((peer) => peer.silentMs < limits.patienceMs),
     isCtdbdLost: hasOthers && self.silentMs >= limits.patienceMs,
+    isNewlyInactive: hasOthers && self.isInactive && !facts.isFenced,
+    yieldsAfterReset: facts.outrankedBy !== undefined,
+    stepsDown: facts.stepsDown,
     isNodeLost: lost.length > 0,
     countsAsHeld: lock === 'held' || isBoth,
     countsAsFree: lock === 'free' || isBoth,
@@ -65,7 +74,8 @@ function lockOf(facts: Facts, moment: Moment, unreachable: readonly Peer[]): Loc
   const { limits, self, holder, leader, lockAgeMs } = facts;
   const isGivenUp = moment === 'given-up';
   const sideOf = (pnn: number | undefined): Lock['holder'] => {
-    if (pnn === undefined) return isGivenUp ? 'reachable' : 'unreachable';
+    // A holder on this side would have named itself by its broadcast, if CTDB has any.
+    if (pnn === undefined) return isGivenUp && !facts.hasBroadcasts ? 'reachable' : 'unreachable';
     if (pnn === self.pnn) return 'self';
     return unreachable.some((peer) => peer.pnn === pnn) ? 'unreachable' : 'reachable';
   };
@@ -83,7 +93,9 @@ function lockOf(facts: Facts, moment: Moment, unreachable: readonly Peer[]): Loc
  * given up, also without a recovery. A node that serves goes on; between equals, the one with the lower number.
  */
 function outranks({ pnn, standing }: Peer, self: Self): boolean {
-  if (standing === undefined || standing === 'inactive') return false;
+  if (standing === undefined) return false;
+  // A stopped node says that it is inactive for some time to come, and only a ban makes that true.
+  if (standing === 'inactive' || self.isStopped) return self.isStopped;
   return (standing === 'serving') === self.isServing ? pnn < self.pnn : standing === 'serving';
 }
 

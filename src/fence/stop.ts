@@ -1,7 +1,7 @@
-/** Stops this node, and keeps it stopped. After the ban it stays frozen until a leader's recovery takes it back. */
+/** Stops this node, and keeps it fenced. After the ban it stays frozen until a leader's recovery takes it back. */
 import type { Daemon, DaemonState } from '../ctdb/control-port.ts';
 import type { Machine } from './machine.ts';
-import { BAN_S, ETCD_TIMEOUT_MS, PING_MS, RENEW_MS, STEP_MS } from './timing.ts';
+import { BAN_S, DRAIN_MS, ETCD_TIMEOUT_MS, PING_MS, RENEW_MS, STEP_MS } from './timing.ts';
 
 // Longer than a fence on the other side can overlook that this node has taken the lock, also just before the next renewal.
 const DEFER_S = Math.ceil((ETCD_TIMEOUT_MS + RENEW_MS + 3 * STEP_MS) / 1_000);
@@ -13,16 +13,19 @@ interface Tools {
 }
 
 /**
- * `freezing`: a new session can still open a file, so sessions are killed again and again. `frozen`: the databases are
- * locked, and the node waits for a recovery that takes it back.
+ * - `suspended`: the sessions stand still for one step, in which the public addresses go.
+ * - `freezing`: a new session can still open a file, so sessions are ended again and again.
+ * - `draining`: the same, and a session that caches writes has not exited yet. A recovery would let it finish a request.
+ * - `frozen`: the databases are locked, and the node waits for a recovery that takes it back.
  */
-export type Phase = 'serving' | 'freezing' | 'frozen';
+export type Phase = 'serving' | 'suspended' | 'freezing' | 'draining' | 'frozen';
 
 export class Stop {
   readonly #tools: Tools;
   #phase: Phase = 'serving';
-  /** ctdbd has not answered since the addresses were removed, and the ban was sent. */
-  #hasActedAlone = false;
+  /** The ban was sent to a ctdbd that hangs, and it has not answered since. */
+  #isBanQueued = false;
+  #causeAtMs = -Infinity;
   #endedAtMs = -Infinity;
   #bannedAtMs = -Infinity;
   #deferredAtMs = -Infinity;
@@ -41,37 +44,53 @@ export class Stop {
   }
 
   /**
-   * A ban alone is not enough: it leaves open files to clients of the node's own address.
-   * @param hung the last state of ctdbd, if its silence is the cause
+   * A ban alone is not enough: it leaves open files to their clients, and CTDB releases addresses one by one.
+   * @param addresses those to remove
    */
-  begin(hung?: DaemonState): void {
-    this.#phase = 'freezing';
-    if (hung === undefined) this.#endSessions();
+  begin(addresses: readonly string[] = []): void {
+    const { machine, now } = this.#tools;
+    this.#causeAtMs = now();
+    if (addresses.length === 0) this.#endSessions();
     else {
-      // The next step kills them, when the addresses are gone. A client that noticed earlier would connect again, and wait
-      // for its own timeout: the node that takes the address over resets only connections that CTDB has learned of.
-      this.#tools.machine.suspendSessions();
-      this.#actAlone(hung);
+      // A client that noticed before the address is gone would connect again, and wait for its own timeout: the node that
+      // takes the address over resets only connections that CTDB has learned of.
+      [this.#phase, this.#endedAtMs] = ['suspended', now()];
+      machine.suspendSessions();
+      machine.removeAddresses(addresses);
     }
+  }
+
+  /** Call it every `STEP_MS`. */
+  step(): void {
+    if (this.#phase === 'suspended' && this.#tools.now() - this.#endedAtMs >= STEP_MS / 2)
+      this.#endSessions();
   }
 
   /** Call it with each state of ctdbd, at once: a ban replaces any other, so it has to be based on the present one. */
   onState(state: DaemonState, hasCause: boolean): void {
-    const isBeforeBan = this.#hasActedAlone; // it was asked for before ctdbd hung
-    this.#hasActedAlone = false;
-    if (state.isRecovered && state.banS === 0 && !hasCause && !isBeforeBan) this.#phase = 'serving';
-    const isBanned = this.#ban(state, hasCause);
-    // Until a ban has frozen the databases, a new session can open a file.
-    if (this.#phase === 'freezing' || (hasCause && !state.isFrozen)) this.#endSessions();
-    if (this.isFenced)
-      this.#phase = state.isFrozen && !(isBanned && state.banS === 0) ? 'frozen' : 'freezing';
+    const isBeforeBan = this.#isBanQueued; // it was asked for before ctdbd hung
+    this.#isBanQueued = false;
+    if (hasCause) this.#causeAtMs = this.#tools.now();
+    // A recovery that began before `ctdb stop` has thawed the node, and a ban freezes it again.
+    const isThawed = this.isFenced && state.isStopped && state.isRecovered;
+    const needsBan = hasCause || this.#phase === 'draining' || isThawed;
+    const isBanned = this.#ban(state, needsBan);
+    if (this.#phase === 'suspended') return;
+    if (state.isRecovered && state.banS === 0 && !needsBan && !isBeforeBan) this.#phase = 'serving';
+    if (this.#phase === 'serving' || (this.#phase === 'frozen' && state.isFrozen)) return;
+    const isDraining = this.#endSessions();
+    if (state.isFrozen && !isDraining && !(isBanned && state.banS === 0)) this.#phase = 'frozen';
   }
 
-  /** For a cause while ctdbd hangs. It drops no addresses then, and finds the ban when it wakes. */
+  /** For a cause while ctdbd hangs. It finds the ban when it wakes. */
   withoutCtdbd(state: DaemonState): void {
     // A client that connects meanwhile waits for ctdbd, and would race with the ban.
     if (this.#tools.now() - this.#endedAtMs >= PING_MS) this.#endSessions();
-    this.#actAlone(state);
+    if (this.#isBanQueued) return;
+    this.#isBanQueued = true;
+    // It may have taken addresses since `begin`, in a recovery that began before the ban.
+    if (this.#phase !== 'suspended') this.#tools.machine.removeAddresses(state.publicAddresses);
+    this.#ban(state, true);
   }
 
   /**
@@ -85,24 +104,20 @@ export class Stop {
     daemon.deferRecovery(DEFER_S);
   }
 
-  #actAlone(state: DaemonState): void {
-    if (this.#hasActedAlone) return;
-    this.#hasActedAlone = true;
-    this.#tools.machine.removeAddresses(state.publicAddresses);
-    this.#ban(state, true);
-  }
-
-  #endSessions(): void {
+  /** True if one drains. */
+  #endSessions(): boolean {
     this.#endedAtMs = this.#tools.now();
-    this.#tools.machine.endSessions();
+    const isDraining = this.#tools.machine.endSessions(this.#endedAtMs - this.#causeAtMs >= DRAIN_MS);
+    this.#phase = isDraining ? 'draining' : 'freezing';
+    return isDraining;
   }
 
-  #ban(state: DaemonState, hasCause: boolean): boolean {
+  #ban(state: DaemonState, needsBan: boolean): boolean {
     const { daemon, now } = this.#tools;
     const { pnn, banS, isFrozen } = state;
-    const isInactive = state.isStopped || state.runState === 'shutdown';
     // If a ban expires before the databases are frozen, CTDB bans the node for 300 s (samba, ctdb/server/ctdb_banning.c).
-    const isWanted = (hasCause && !isInactive) || (banS === BAN_S && !isFrozen);
+    // A stopped node is banned too, because `ctdb continue` can come at any moment.
+    const isWanted = (needsBan && state.runState !== 'shutdown') || (banS === BAN_S && !isFrozen);
     const isForeign = banS > BAN_S;
     // A recovery that began before the ban still thaws the node, and only a new ban freezes it again.
     const isThawed = banS === BAN_S && state.isRecovered;

@@ -22,7 +22,21 @@ export const NEWS_MS = 2_500;
 export const BAN_S = 6;
 export const RENEW_MS = 1_500;
 
+/**
+ * How long a session that caches writes may outlive the cause of a stop, or its beginning if ctdbd hangs. libcephfs
+ * writes back 5 to 6 s after the last write (`client_oc_max_dirty_age`).
+ */
+export const DRAIN_MS = 10_000;
+
+// The lock has to be free when the other nodes find this one lost. They would take its renewals for the far side of a
+// partition, and stop.
+const RELEASE_AHEAD_MS = 1_500;
+
 export interface Limits {
+  /** After this silence a node can stop counting another. */
+  readonly giveUpMs: number;
+  /** After this silence, a node that cannot serve releases the lock. */
+  readonly releaseMs: number;
   /** A node is lost after this silence. */
   readonly patienceMs: number;
   /** After this silence, the fence no longer waits to learn whether the holder renews. */
@@ -33,20 +47,22 @@ export interface Limits {
 
 /**
  * Silence counts from the first ping without an answer. The last answered one was sent `PING_MS` earlier, and proves that
- * neither node gives the other up until `deadMs` after that.
- * @param deadMs KeepaliveInterval × KeepaliveLimit
+ * neither node gives the other up until `giveUpMs` after that.
  */
-export function limitsOf(deadMs: number): Limits {
-  const marginMs = Math.min(deadMs / 4, 3_000);
-  const provenMs = deadMs - PING_MS;
-  return { patienceMs: provenMs - marginMs, lastMomentMs: provenMs - 2 * STEP_MS, marginMs };
+export function limitsOf(giveUpMs: number): Limits {
+  const marginMs = Math.min(giveUpMs / 4, 3_000);
+  const provenMs = giveUpMs - PING_MS;
+  // With limits too short for the fence, of which `check` warns, a node that answers is still not lost.
+  const patienceMs = Math.max(provenMs - marginMs, QUIET_MS);
+  const releaseMs = Math.max(patienceMs - RELEASE_AHEAD_MS, patienceMs / 2);
+  return { giveUpMs, releaseMs, patienceMs, lastMomentMs: provenMs - 2 * STEP_MS, marginMs };
 }
 
 /** etcd rounds the time left of a lease down to seconds, so a renewal can take this much longer than `refresh` to show. */
 export const RENEWAL_SHOWS_MS = 1_000 + 3 * STEP_MS;
 
 /** With a longer `refresh` the fence cannot tell a dead leader from a partition in time, and stops the node to be safe. */
-export function longestRefreshMs(deadMs: number): number {
+export function longestRefreshMs(giveUpMs: number): number {
   const firstReadingMs = QUIET_MS + 1_000;
-  return limitsOf(deadMs).lastMomentMs - firstReadingMs - RENEWAL_SHOWS_MS;
+  return limitsOf(giveUpMs).lastMomentMs - firstReadingMs - RENEWAL_SHOWS_MS;
 }

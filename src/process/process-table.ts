@@ -70,6 +70,16 @@ export function openFilesOf(pid: number): { readonly path: string; readonly targ
   });
 }
 
+/**
+ * Empty when the process has exited.
+ * @throws when this process may not look
+ */
+export function threadNamesOf(pid: number): string[] {
+  return (unlessGone(() => readdirSync(`/proc/${pid}/task`)) ?? []).flatMap(
+    (task) => unlessGone(() => readFileSync(`/proc/${pid}/task/${task}/comm`, 'latin1')) ?? [],
+  );
+}
+
 /** Undefined when the process or its descriptor is gone, which can happen at any time, or the error is one of `also`. */
 export function unlessGone<T>(call: () => T, ...also: readonly string[]): T | undefined {
   try {

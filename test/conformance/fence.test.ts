@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
+import { readFenceReport } from '../../src/ctdb/fence-report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { makeMachine } from '../../src/fence/machine.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';
@@ -9,11 +10,13 @@ import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../fence/cont
 import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { freePort } from '../support/ports.ts';
-import { isRunning, processState } from '../support/processes.ts';
+import { isRunning, processState, runChecked } from '../support/processes.ts';
 
 const [DISCONNECTED, STOPPED] = [0x1, 0x20];
 const NODE_2_IS_LOST = { flags: [0, 0, DISCONNECTED], leader: null };
-const SHORT_KEEPALIVE = { tunables: { KeepaliveInterval: 1, KeepaliveLimit: 6, EnableBans: 1 } };
+const SHORT_KEEPALIVE = {
+  tunables: { KeepaliveInterval: 1, KeepaliveLimit: 6, ControlTimeout: 60, EnableBans: 1 },
+};
 
 /** A node whose fence watches. Unless `settings` name one, it reaches no etcd. */
 async function startNode(settings = {}, args = []) {
@@ -66,7 +69,7 @@ void describe('the fence', { concurrency: 4 }, () => {
     assert.equal(isRunning(fence.pid), false);
   });
 
-  test("kills the sessions of this ctdbd's smbd, renews its ban, and logs one line", async () => {
+  test("kills the sessions of this ctdbd's smbd, removes the addresses, renews its ban, and says so once", async () => {
     await using ctdbd = await startNode();
     const [own, foreign] = [await ctdbd.startSmbd(), await ctdbd.startSmbd('other.tdb.0')];
     await ctdbd.rounds(3);
@@ -74,9 +77,80 @@ void describe('the fence', { concurrency: 4 }, () => {
     ctdbd.set(NODE_2_IS_LOST);
     await ctdbd.until('the ban is renewed', () => ctdbd.state.bans >= 3);
     assert.deepEqual([alive(own), alive(foreign)], [['listener', 'notifyd'], ALL_OF_SMBD]);
-    assert.deepEqual([ctdbd.state.banS, ctdbd.ipCommands], [6, '']);
+    await ctdbd.until('the addresses are removed', () => ctdbd.removedAddresses.length > 0);
+    assert.deepEqual([ctdbd.state.banS, ctdbd.removedAddresses], [6, PUBLIC_ADDRESSES]);
     assert.equal(ctdbd.lines('fence-no-etcd').length, 1);
     assert.match(ctdbd.lines('fence-no-etcd')[0], /\bnode 2\b/);
+    const fenced = () => readFenceReport(ctdbd.process.pid)?.fenced;
+    assert.equal((await ctdbd.until('the stop is reported', fenced)).cause, 'fence-no-etcd');
+    process.kill((await ctdbd.fence()).pid, 'SIGKILL');
+    await ctdbd.until('the next fence has found the ban', () => ctdbd.lines('fence-inactive').length > 0);
+    assert.equal(fenced().cause, 'fence-no-etcd');
+    await ctdbd.until('a recovery has taken the node back', () => {
+      ctdbd.set({ flags: [0, 0, 0], banS: 0, generation: 8 });
+      return fenced() === undefined;
+    });
+  });
+
+  for (const fence of ['yes', 'no'])
+    test(`with fence = ${fence}, a leader that is stopped resigns, and ${fence === 'yes' ? 'ends' : 'keeps'} its sessions`, async () => {
+      await using ctdbd = await startNode({ fence });
+      const smbd = await ctdbd.startSmbd();
+      ctdbd.set({ flags: [STOPPED, 0, 0], generation: 1 });
+      await ctdbd.until('it resigns', () => ctdbd.state.resignations > 0);
+      if (fence === 'yes') await ctdbd.until('the session is killed', () => !isRunning(smbd.session));
+      await ctdbd.rounds(3);
+      assert.deepEqual(
+        [isRunning(smbd.session), ctdbd.state.bans, ctdbd.removedAddresses],
+        [fence === 'no', 0, []],
+      );
+    });
+
+  for (const isBlocked of [false, true])
+    test(`lets a session write its cache back, and keeps the ban until it is gone${isBlocked ? ', also if it waits for ctdbd' : ''}`, async () => {
+      await using ctdbd = await startNode();
+      const file = `${ctdbd.base.base}/storage`;
+      const session = await ctdbd.startCachingSession(file, isBlocked);
+      ctdbd.set({ flags: [STOPPED, 0, 0], generation: 1 });
+      await ctdbd.until('the session is gone', () => !isRunning(session));
+      assert.equal(await readFile(file, 'utf8'), 'acknowledged');
+      if (isBlocked) assert.ok(ctdbd.state.bans >= 2, 'the ban was not renewed meanwhile');
+    });
+
+  test('yields to a node of higher rank that is back after a reset', async () => {
+    await using ctdbd = await startNode();
+    const smbd = await ctdbd.startSmbd();
+    using other = connectTo(ctdbd.socket);
+    await ctdbd.until('the session is killed', () => {
+      other.client.send('all', { kind: 'reset', pnn: 1, rank: 5, agoMs: 0 });
+      return !isRunning(smbd.session) && ctdbd.lines('fence-reset').length === 1;
+    });
+  });
+
+  test('removes no address that CTDB has never put on a node', async () => {
+    await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
+    ctdbd.set({ ...NODE_2_IS_LOST, addressesOn: [-1, -1] });
+    ctdbd.run();
+    await ctdbd.until('the ban is renewed', () => ctdbd.state.bans >= 2);
+    assert.deepEqual(ctdbd.removedAddresses, []);
+  });
+
+  test("leaves another service's later address in the same subnet, and the kernel's setting, as they were", async () => {
+    const script = `
+      setting=/proc/sys/net/ipv4/conf/lo/promote_secondaries
+      ip link set lo up; echo 0 >/proc/sys/net/ipv4/conf/all/promote_secondaries; echo 0 >$setting
+      for address in 10.99.0.7/24 10.99.0.8/24 fd00:99::7/64; do ip address add $address dev lo; done
+      "$@"
+      cat $setting; ip -oneline address | grep -o '[^ ]*99[^ ]*/'`;
+    const { promise, resolve } = Promise.withResolvers();
+    const run = async (command, args) => {
+      resolve(
+        runChecked('unshare', ['--map-root-user', '--net', 'sh', '-ec', script, 'sh', command, ...args]),
+      );
+      return { kind: 'exited', code: 0 };
+    };
+    makeMachine(0, run, assert.fail).removeAddresses([...PUBLIC_ADDRESSES, '10.99.0.9']);
+    assert.equal(await promise, '0\n10.99.0.8/\n');
   });
 
   test('suspends only those sessions', async () => {
@@ -86,7 +160,7 @@ void describe('the fence', { concurrency: 4 }, () => {
     machine.suspendSessions();
     await ctdbd.until('the session is suspended', () => processState(own.session) === 'T');
     const suspended = [own, foreign].flatMap(Object.values).filter((pid) => processState(pid) === 'T');
-    machine.endSessions();
+    machine.endSessions(false);
     assert.deepEqual(suspended, [own.session]);
   });
 
@@ -172,14 +246,15 @@ void describe('the fence', { concurrency: 4 }, () => {
       await ctdbd.rounds(6);
       ctdbd.process.kill('SIGSTOP');
       await ctdbd.until('the rule has a cause', () => /Fence: fence-ctdbd/.test(ctdbd.log));
-      if (fence === 'yes') await ctdbd.until('the addresses are removed', () => ctdbd.ipCommands !== '');
+      if (fence === 'yes')
+        await ctdbd.until('the addresses are removed', () => ctdbd.removedAddresses.length > 0);
       ctdbd.process.kill('SIGCONT');
       await ctdbd.until('the holder has exited', () => output() === '0EOF');
       await ctdbd.rounds(2);
       assert.equal(ctdbd.lines('lost-ctdbd').length, 1);
       assert.deepEqual(
-        [isRunning(smbd.session), ctdbd.state.banS, ctdbd.ipCommands.match(/\S+$/gm)],
-        fence === 'yes' ? [false, 6, PUBLIC_ADDRESSES] : [true, 0, null],
+        [isRunning(smbd.session), ctdbd.state.banS, ctdbd.removedAddresses],
+        fence === 'yes' ? [false, 6, PUBLIC_ADDRESSES] : [true, 0, []],
       );
     });
 

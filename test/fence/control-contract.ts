@@ -36,13 +36,19 @@ export async function checkControlContract(bed) {
 
   const first = await until(
     'the node serves',
-    ({ runState, isRecovering, vnnMap }) => runState === 'running' && !isRecovering && vnnMap.length > 1,
+    ({ runState, isRecovering, isUnhealthy, vnnMap, publicAddresses }) =>
+      runState === 'running' &&
+      !isRecovering &&
+      !isUnhealthy &&
+      vnnMap.length > 1 &&
+      publicAddresses.length > 0,
   );
   assert.deepEqual(
     {
       ...first,
       nodes: first.nodes.map(({ pnn, address, isDisconnected }) => [pnn, address, isDisconnected]),
       publicAddresses: first.publicAddresses.toSorted(),
+      generation: 7,
     },
     stateOf({
       nodes: bed.addresses.map((address, pnn) => [pnn, address, pnn === 2]),
@@ -52,11 +58,15 @@ export async function checkControlContract(bed) {
   );
 
   const answered = [];
-  for (const pnn of [2, 1]) client.ping(pnn, () => answered.push(pnn));
-  await until('node 1 has answered', () => answered.length > 0);
-  assert.deepEqual(answered, [1]);
+  for (const pnn of [2, 1, 1, 1]) client.ping(pnn, (giveUpMs) => answered.push([pnn, giveUpMs]));
+  await until('node 1 has answered', () => answered.length >= 3);
+  assert.deepEqual(answered, [
+    [1, Infinity],
+    [1, 25_000],
+    [1, 25_000],
+  ]);
 
-  const note = { kind: 'standing', pnn: 0, standing: 'serving', for: [2] };
+  const note = { kind: 'standing', pnn: 0, standing: 'inactive', for: [2] };
   client.send('all', note);
   await until('the note has come back', () => heard.notes.length > 0);
   assert.deepEqual(heard.notes, [note]);
@@ -79,6 +89,11 @@ export async function checkControlContract(bed) {
   await waitFor('recoveries are deferred', () => bed.isRecoveryDeferred(7));
 
   await bed.stop();
+  let hasChanged = false;
+  await waitFor('the flags have changed', () => {
+    client.checkNodes(() => (hasChanged = true));
+    return hasChanged;
+  });
   await until('the node is stopped', ({ isStopped }) => isStopped);
   await bed.setTunable('EnableBans', 0);
   await until('bans are off', ({ mayBan }) => !mayBan);

@@ -10,7 +10,7 @@ openSync(`${directory}/locking.tdb.0`, 'w');
 
 // The test changes these, and gets a copy after each change.
 const state = {
-  tunables: { KeepaliveInterval: 5, KeepaliveLimit: 5, EnableBans: 1 },
+  tunables: { KeepaliveInterval: 5, KeepaliveLimit: 5, ControlTimeout: 60, EnableBans: 1 },
   flags: [0, 0, 0],
   ...{
     vnnMap: [0, 1, 2],
@@ -22,7 +22,7 @@ const state = {
     runState: 5,
     silent: [],
   },
-  ...{ bans: 0, rounds: 0, deferredS: 0 },
+  ...{ bans: 0, rounds: 0, deferredS: 0, addressesOn: [0, 1], elections: 0, resignations: 0 },
 };
 const change = (changes) => process.send({ state: Object.assign(state, changes) });
 
@@ -38,16 +38,23 @@ const v6 = (hex) => Buffer.concat([u32(10, 0), Buffer.from(hex, 'hex')], 28);
 /** By opcode: the data of the reply, or its status. */
 const CONTROLS = {
   1: () => u32(1, Number(state.generation === 1), 0),
-  3: (_, to) => (state.flags[to] & 1 ? -1 : 1),
   5: () => {
     change({ rounds: state.rounds + 1 });
     return u32(state.generation, state.vnnMap.length, ...state.vnnMap);
   },
   15: () => Number(state.generation === 1),
   35: () => 0,
-  49: (data) => u32(state.tunables[data.toString('latin1', 4, data.length - 1)]),
+  49: (data, to) =>
+    state.flags[to] & 1 ? -1 : u32(state.tunables[data.toString('latin1', 4, data.length - 1)]),
+  64: () => 0,
   80: () => u32(2 | state.mayLead),
-  90: () => Buffer.concat([u32(2, 0), v4(10, 99, 0, 7), u32(1), v6('fd000099000000000000000000000007')]),
+  90: () =>
+    Buffer.concat([
+      u32(2, state.addressesOn[0]),
+      v4(10, 99, 0, 7),
+      u32(state.addressesOn[1]),
+      v6('fd000099000000000000000000000007'),
+    ]),
   91: () =>
     Buffer.concat([
       u32(state.flags.length),
@@ -76,7 +83,9 @@ function serve(socket, packet) {
   if (operation === 5) {
     const [srvid, data] = [packet.subarray(32, 40), packet.subarray(44, 44 + packet.readUInt32LE(40))];
     if (srvid.equals(u32(0, 0xfb040000))) change({ deferredS: data.readUInt32LE(16) });
-    else if (to >= 0xf0000000) deliver(srvid, data);
+    else if (srvid.equals(u32(0, 0xf1000000))) change({ resignations: state.resignations + 1 });
+    else if (srvid.equals(u32(0, 0xf1010000))) change({ elections: state.elections + 1 });
+    if (to >= 0xf0000000) deliver(srvid, data);
     return;
   }
   if (state.silent.includes(to)) return;

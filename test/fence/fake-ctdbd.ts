@@ -21,6 +21,20 @@ be 'smbd[10.98.0.9]' session &
 be smbd-notifyd notifyd &
 be smbd listener`;
 
+// A stand-in for a session with vfs_ceph, which has a thread of libcephfs. One that waits for ctdbd cannot exit, and the
+// library writes back by itself.
+const LISTENER = 'exec 5<>"$1" 6<&0; printf smbd >/proc/self/comm; "${@:2}" <&6 & read -r _';
+const CACHING_SESSION = `
+const { readdirSync, writeFileSync } = require('node:fs');
+const [file, isBlocked] = process.argv.slice(1);
+writeFileSync('/proc/self/comm', 'smbd');
+const thread = readdirSync('/proc/self/task').find((id) => id != process.pid);
+writeFileSync('/proc/self/task/' + thread + '/comm', 'msgr-worker-0');
+const writeBack = () => writeFileSync(file, 'acknowledged');
+process.on('SIGTERM', () => (isBlocked === 'true' ? setTimeout(writeBack, 6000) : process.exit(writeBack())));
+process.stdin.resume().on('end', () => process.exit());
+console.log(String(process.pid));`;
+
 /** Node 0 of three, with a fake ctdbd and the packed binary. A script records what `ip` is told. */
 export class FakeCtdbd {
   /** What fake-ctdbd-process.ts has. */
@@ -113,8 +127,21 @@ export class FakeCtdbd {
     );
   }
 
-  get ipCommands() {
-    return readFileSync(join(this.base.base, 'ip.log'), 'utf8');
+  /** Resolves to the pid of a session that writes `file` only when it is told to exit, or with `isBlocked` 6 s after that. */
+  async startCachingSession(file, isBlocked) {
+    const session = [process.execPath, '-e', CACHING_SESSION, file, String(isBlocked)];
+    const child = spawnTied(
+      'bash',
+      ['-c', LISTENER, 'bash', join(this.base.base, 'locking.tdb.0'), ...session],
+      { stdio: 'pipe' },
+    );
+    this.#children.push(child);
+    return Number(String(await once(child.stdout, 'data')));
+  }
+
+  get removedAddresses() {
+    const commands = readFileSync(join(this.base.base, 'ip.log'), 'utf8');
+    return [...new Set(commands.match(/(?<=flush to )\S+$/gm))];
   }
 
   /** Kills ctdbd, and resolves when the fence has gone with it. */

@@ -38,12 +38,12 @@ export class ModelEtcd {
     if (this.hasQuorum && nowMs >= this.lock?.expiresAtMs) this.lock = undefined;
   }
 
-  /** The new lock; undefined on contention. */
+  /** The new lock; undefined on contention. Without an address, its record names no node. */
   take(address, nowMs) {
     if (this.lock !== undefined) return undefined;
     const { ttlMs, refreshMs } = this.#profile;
     const process = { pid: 1, startTicks: 1, bootId: 'boot', namespaces: '1/2' };
-    const value = formatHolder({ process, ttlMs, refreshMs, addresses: [address] });
+    const value = formatHolder({ process, ttlMs, refreshMs, addresses: address && [address] });
     return (this.lock = { key: String((this.#keys += 1)), value, expiresAtMs: nowMs + ttlMs });
   }
 

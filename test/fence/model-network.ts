@@ -4,13 +4,13 @@
 const RTO_MS = 200;
 
 export class ModelNetwork {
-  /** [from][to]: `{ queue, cutAtMs, resumesAtMs }` */
+  /** [from][to]: `{ queue, cutAtMs, resumesAtMs, refusesUntilMs }` */
   #ways;
   #oneWayFlowMs;
 
   /** @param oneWayFlowMs for how long data still arrives although its acknowledgements are lost */
   constructor(size, oneWayFlowMs) {
-    const way = () => ({ queue: [], cutAtMs: undefined, resumesAtMs: 0 });
+    const way = () => ({ queue: [], cutAtMs: undefined, resumesAtMs: 0, refusesUntilMs: undefined });
     this.#ways = Array.from({ length: size }, () => Array.from({ length: size }, way));
     this.#oneWayFlowMs = oneWayFlowMs;
   }
@@ -30,6 +30,20 @@ export class ModelNetwork {
   /** A packet of a new connection would arrive. */
   isOpen(from, to) {
     return this.#ways[from][to].cutAtMs === undefined;
+  }
+
+  /** New connections are answered with a reset until then. */
+  refuse(one, other, untilMs) {
+    this.#ways[one][other].refusesUntilMs = this.#ways[other][one].refusesUntilMs = untilMs;
+  }
+
+  /** After a refusal CTDB dials again at once. */
+  accepts(from, to, nowMs, isDialed) {
+    const way = this.#ways[from][to];
+    if (way.refusesUntilMs === undefined) return isDialed;
+    if (nowMs < way.refusesUntilMs) return false;
+    this.refuse(from, to, undefined);
+    return true;
   }
 
   /** Data on the present connection arrives. */

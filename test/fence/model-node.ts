@@ -1,13 +1,15 @@
 /**
- * One node of the model: ctdbd's keepalive and bans, the sessions of smbd, and the shipped fence on top of them. It follows
+ * One node of the model: ctdbd's keepalive, bans and stops, and the shipped fence on top of them. It follows
  * ctdb_keepalive.c and ctdb_banning.c in Samba's ctdb/server.
  */
 import { SILENT_LOG } from '../../src/base/log.ts';
+import { giveUpMs } from '../../src/ctdb/give-up.ts';
 import { Fence } from '../../src/fence/loop.ts';
 import { RenewalDetector } from '../../src/fence/lock-watch.ts';
 import { BAN_S, STEP_MS } from '../../src/fence/timing.ts';
 import { addressOf, stateOf } from './doubles.ts';
 import { ModelRecoverd } from './model-recoverd.ts';
+import { ModelSessions } from './model-sessions.ts';
 
 // From its first recovery until ctdbd starts smbd: RerecoveryTimeout and 3 s (`ctdb_wait_until_recovered`).
 const STARTUP_MS = 13_000;
@@ -18,10 +20,19 @@ const FREEZE_MS = 200;
 export class ModelNode {
   isAlive = true;
   isHung = false;
+  /** The whole machine stands still, while its clock goes on. */
+  isPaused = false;
+  /** The other nodes do not have it in their lists. */
+  isRetired = false;
+  isStopped = false;
+  hasStorage = true;
+  /** Follows `hasStorage`, but only outside a recovery (samba, `ctdb_check_health` in ctdb/server/ctdb_monitor.c). */
+  isUnhealthy = false;
   reachesEtcd = true;
-  /** Clients have files open here, and write to them. */
-  hasSessions = true;
-  hasAddresses = true;
+  /** When it was last banned or stopped. */
+  inactiveAtMs = -Infinity;
+  /** CTDB releases them one by one. */
+  #addressesGoAtMs = Infinity;
   #awaitsAddresses = false;
   /** That of its last recovery; undefined after a start or a ban. */
   generation = 0;
@@ -42,6 +53,9 @@ export class ModelNode {
   #stepAtMs;
   #keepaliveAtMs;
   #nodeMap;
+  /** Counts the changes of the node map. */
+  #flags = 0;
+  #toldFlags;
   #freezesAtMs = 0;
   #workedAtMs = 0;
 
@@ -52,12 +66,26 @@ export class ModelNode {
     this.vnnMap = Array.from({ length: size }, (_, each) => each);
     this.peers = this.vnnMap.map(() => ({ isConnected: true, isHeard: true, missed: 0, sinceMs: -Infinity }));
     this.#keepaliveAtMs = random.between(0, profile.intervalMs);
+    this.keepaliveLimit = profile.limit;
+    this.sessions = new ModelSessions(world, this);
     this.recoverd = new ModelRecoverd(world, this);
     this.startFence(random.between(0, 2 * STEP_MS));
   }
 
   get isWorking() {
-    return this.isAlive && !this.isHung;
+    return this.isAlive && !this.isHung && !this.isPaused;
+  }
+
+  get isInactive() {
+    return this.isStopped || this.ban !== undefined;
+  }
+
+  get hasAddresses() {
+    return this.#world.hasAddresses && this.#world.nowMs < this.#addressesGoAtMs;
+  }
+
+  get #deadMs() {
+    return this.#world.profile.intervalMs * this.keepaliveLimit;
   }
 
   get isFrozen() {
@@ -76,9 +104,21 @@ export class ModelNode {
   #makeFence() {
     const world = this.#world;
     const daemon = {
-      readState: (onState) => this.#local.push(() => onState(this.#state())),
+      readState: (onState) =>
+        this.#local.push(() => {
+          this.#toldFlags = this.#flags;
+          onState(this.state());
+        }),
+      checkNodes: (onChange) => this.#local.push(() => this.#toldFlags === this.#flags || onChange()),
       ping: (pnn, onAnswer) =>
-        this.#local.push(() => this.send(pnn, (other) => other.send(this.pnn, onAnswer))),
+        this.#local.push(() =>
+          this.send(pnn, (other) => {
+            const ms = giveUpMs({ keepaliveMs: other.#deadMs, controlTimeoutMs: world.controlTimeoutMs });
+            other.send(this.pnn, () => this.#fence === fence && onAnswer(ms));
+          }),
+        ),
+      callElection: () => this.#local.push(() => this.recoverd.onBroadcast(undefined)),
+      resign: () => this.#local.push(() => this.recoverd.resign()),
       send: (to, note) =>
         this.#local.push(() => {
           // CTDB can deliver such a note over its next connection, and the node that gets it would stop.
@@ -89,39 +129,36 @@ export class ModelNode {
       ban: (_, seconds) => this.#local.push(() => this.setBan(seconds)),
       deferRecovery: (seconds) => this.#local.push(() => this.recoverd.defer(seconds)),
     };
-    const endSessions = () => {
-      this.hasSessions = false;
-      world.onStop(this);
-    };
     const machine = {
-      endSessions,
-      suspendSessions: endSessions,
-      removeAddresses: () => (this.hasAddresses = false),
+      endSessions: (isForced) => this.sessions.end(isForced),
+      suspendSessions: () => this.sessions.suspend(),
+      removeAddresses: (addresses) => addresses.length > 0 && (this.#addressesGoAtMs = 0),
+      tcpRetries: () => world.tcpRetries,
       helpers: () => (this.recoverd.holder === undefined ? [] : [Number(this.recoverd.holder.lock.key)]),
       endHelper: () => this.recoverd.endHolder(),
     };
     const note = (id, text) =>
       world.note(`node ${this.pnn}: ${typeof text === 'string' ? text : text()} [${id}]`);
-    return new Fence({
+    const fence = new Fence({
       daemon,
       machine,
       now: () => world.nowMs,
-      log: world.isTracing ? { ...SILENT_LOG, error: note, detail: note } : SILENT_LOG,
+      log: world.isTracing ? { ...SILENT_LOG, error: note, notice: note, detail: note } : SILENT_LOG,
+      report: () => undefined,
       readIsEnabled: (onValue) => onValue(true),
       watchLock: (onView) => {
         this.#reading = { onView, detector: new RenewalDetector() };
         return () => (this.#reading = undefined);
       },
     });
+    return fence;
   }
 
-  #state() {
-    const { nowMs, profile } = this.#world;
-    this.#nodeMap ??= this.peers.map(({ isConnected }, pnn) => ({
-      pnn,
-      address: addressOf(pnn),
-      isDisconnected: !isConnected,
-    }));
+  state() {
+    const { nowMs, profile, nodes, hasAddresses, controlTimeoutMs } = this.#world;
+    this.#nodeMap ??= this.peers
+      .map(({ isConnected }, pnn) => ({ pnn, address: addressOf(pnn), isDisconnected: !isConnected }))
+      .filter(({ pnn }) => pnn === this.pnn || !nodes[pnn].isRetired);
     return stateOf({
       pnn: this.pnn,
       nodes: this.#nodeMap,
@@ -133,7 +170,11 @@ export class ModelNode {
       runState: nowMs >= this.runningAtMs ? 'running' : 'starting',
       banS: this.ban?.seconds ?? 0,
       mayLead: this.recoverd.mayLead,
-      deadMs: profile.intervalMs * profile.limit,
+      isStopped: this.isStopped,
+      isUnhealthy: this.isUnhealthy,
+      deadMs: this.#deadMs,
+      controlTimeoutMs,
+      publicAddresses: hasAddresses ? ['192.0.2.1'] : [],
       intervalMs: profile.intervalMs,
     });
   }
@@ -155,8 +196,19 @@ export class ModelNode {
     const world = this.#world;
     if (this.peers[pnn].isConnected === isConnected) return;
     this.peers[pnn] = { isConnected, isHeard: true, missed: 0, sinceMs: world.nowMs };
-    this.#nodeMap = undefined;
+    this.reloadNodes();
     world.note(`node ${this.pnn} ${isConnected ? 'connects to' : 'gives up'} node ${pnn}`);
+  }
+
+  reloadNodes() {
+    this.#nodeMap = undefined;
+    this.#flags += 1;
+  }
+
+  setStopped(isStopped) {
+    this.isStopped = isStopped;
+    this.#flags += 1;
+    if (isStopped) this.#becomeInactive();
   }
 
   /** 0 lifts the ban. A renewal does not freeze the node again. */
@@ -168,10 +220,18 @@ export class ModelNode {
       world.fail(`a ban of node ${this.pnn} is shortened`);
     if (before !== undefined || seconds === 0) return;
     world.note(`node ${this.pnn} is banned for ${seconds} s`);
-    // An assumption of docs/safety.md: no client gets a session and a file between a waking and its ban.
-    const isWaking = world.nowMs - this.#workedAtMs > FREEZE_MS;
-    if (this.generation !== undefined && !isWaking) this.#freezesAtMs = world.nowMs + FREEZE_MS;
-    [this.generation, this.isRecovering, this.hasAddresses] = [undefined, true, false];
+    this.#flags += 1;
+    this.#becomeInactive();
+  }
+
+  #becomeInactive() {
+    const { nowMs, releaseMs } = this.#world;
+    // An assumption of docs/proofs.md: no client gets a session and a file between a waking and its ban.
+    const isWaking = nowMs - this.#workedAtMs > FREEZE_MS;
+    if (this.generation !== undefined && !isWaking) this.#freezesAtMs = nowMs + FREEZE_MS;
+    if (this.generation !== undefined) this.inactiveAtMs = nowMs;
+    [this.generation, this.isRecovering] = [undefined, true];
+    this.#addressesGoAtMs = Math.min(this.#addressesGoAtMs, nowMs + releaseMs);
   }
 
   recover(generation, vnnMap) {
@@ -181,13 +241,9 @@ export class ModelNode {
   }
 
   die() {
-    Object.assign(this, {
-      isAlive: false,
-      isHung: false,
-      hasSessions: false,
-      hasAddresses: false,
-      ban: undefined,
-    });
+    Object.assign(this, { isAlive: false, isHung: false, isPaused: false, isStopped: false, ban: undefined });
+    this.sessions.die();
+    this.#addressesGoAtMs = 0;
     Object.assign(this, { generation: undefined, isRecovering: true, runningAtMs: Infinity });
     this.recoverd.holder = undefined;
     for (const pnn of this.peers.keys()) if (pnn !== this.pnn) this.setConnected(pnn, false);
@@ -197,14 +253,19 @@ export class ModelNode {
     if (this.isAlive) return;
     Object.assign(this, { isAlive: true, isOff: false, bootedAtMs: this.#world.nowMs });
     this.recoverd = new ModelRecoverd(this.#world, this);
-    // An assumption of docs/safety.md: a node that answers has a fence, which passes notes on.
+    // An assumption of docs/proofs.md: a node that answers has a fence, which passes notes on.
     this.startFence(STEP_MS);
   }
 
   /** The fence and the holder are processes of their own, and run while ctdbd hangs. */
   tickProcesses() {
     const { nowMs, etcd } = this.#world;
+    if (this.isPaused) {
+      this.#stepAtMs = nowMs;
+      return;
+    }
     this.recoverd.tickHolder();
+    this.sessions.tick();
     if (nowMs < this.#stepAtMs) return;
     this.#stepAtMs += STEP_MS;
     this.#fence ??= this.#makeFence();
@@ -237,7 +298,7 @@ export class ModelNode {
         if (pnn === this.pnn || !peer.isConnected) continue;
         peer.missed = peer.isHeard ? 0 : peer.missed + 1;
         peer.isHeard = false;
-        if (peer.missed >= profile.limit) this.setConnected(pnn, false);
+        if (peer.missed >= this.keepaliveLimit) this.setConnected(pnn, false);
         else this.send(pnn, () => undefined);
       }
     }
@@ -246,11 +307,15 @@ export class ModelNode {
       this.ban = undefined;
     }
     this.recoverd.tick();
+    if (!this.isRecovering) this.isUnhealthy = !this.hasStorage;
     // A node that is still starting gets no address (samba, `ctdb_vnn_available` in ctdb/server/ctdb_takeover.c).
     if (this.#awaitsAddresses && this.generation !== undefined && nowMs >= this.runningAtMs)
-      [this.hasAddresses, this.#awaitsAddresses] = [true, false];
+      [this.#addressesGoAtMs, this.#awaitsAddresses] = [
+        this.isInactive ? this.#addressesGoAtMs : Infinity,
+        false,
+      ];
     // Clients come back at once, also to the node's own address, and can open files until the databases are frozen.
     if ((this.generation !== undefined || nowMs < this.#freezesAtMs) && nowMs >= this.runningAtMs)
-      this.hasSessions = true;
+      this.sessions.open();
   }
 }

@@ -1,12 +1,14 @@
 /** CTDB's recovery daemon and its holder: broadcasts, elections and recoveries, as in Samba's ctdb/server/ctdb_recoverd.c. */
 import { marginMsOf } from '../../src/config/timing.ts';
+import { isLoneStart, loneWaitMs } from '../../src/ctdb/lone-start.ts';
+import { addressOf } from './doubles.ts';
 
 const BROADCAST_MS = 1_000;
 
 // The shortest recovery, from the moment at which the leader has the lock.
 const RECOVERY_MS = 250;
 
-// An assumption of docs/safety.md: no recovery thaws a node sooner than this after it has connected.
+// An assumption of docs/proofs.md: no recovery thaws a node sooner than this after it has connected.
 const JOIN_MS = 1_250;
 
 export class ModelRecoverd {
@@ -23,7 +25,11 @@ export class ModelRecoverd {
   #recoversAtMs;
   #members;
   #hasLostLock = false;
-  #isBanned = [];
+  /** The holder has released the lock, and calls an election. */
+  #isCalling = false;
+  /** Since when each attempt has found the lock free. */
+  #freeSinceMs;
+  #isInactive = [];
   /** The nodes that have not confirmed the recovery mode, with which an election begins. */
   #awaited;
 
@@ -38,20 +44,37 @@ export class ModelRecoverd {
   }
 
   take() {
-    const { etcd, nowMs, deadMs, nodes } = this.#world;
+    const { etcd, nowMs, profile, isNameless } = this.#world;
     const node = this.#node;
     if (this.holder === undefined) this.leader = undefined;
-    if (!this.mayLead || node.ban !== undefined) return;
-    // An assumption of docs/safety.md: a ctdbd that starts never had the connection that a silent node relies on.
-    const isMissed = (other) => other.hasSessions && !node.peers[other.pnn].isConnected;
-    const isStarting = node.runningAtMs === Infinity || nowMs - node.bootedAtMs < deadMs;
-    if (isStarting && nodes.some(isMissed)) return;
-    if (this.holder === undefined && node.reachesEtcd && etcd.hasQuorum) {
-      const lock = etcd.take(`10.0.0.${node.pnn + 1}`, nowMs);
+    if (!this.mayLead || node.isInactive) return;
+    const isFree = node.reachesEtcd && etcd.hasQuorum && etcd.lock === undefined;
+    this.#freeSinceMs = isFree ? (this.#freeSinceMs ?? nowMs) : undefined;
+    if (
+      isFree &&
+      nowMs - this.#freeSinceMs >= loneWaitMs(node.state(), profile.leaderTimeoutMs) &&
+      !this.#isRash()
+    ) {
+      const lock = etcd.take(isNameless ? undefined : addressOf(node.pnn), nowMs);
       this.holder = lock && { lock, renewedAtMs: nowMs };
       if (lock) this.#world.note(`node ${node.pnn} takes the lock`);
     }
     if (this.holder !== undefined) [this.leader, this.#hasLostLock] = [node.pnn, false];
+  }
+
+  /** An assumption of docs/proofs.md: a ctdbd that starts never had the connection that a silent node relies on. */
+  #isRash() {
+    const { nowMs, deadMs, nodes } = this.#world;
+    const node = this.#node;
+    if (isLoneStart(node.state())) return false; // it has waited
+    const isMissed = (other) => other.sessions.areOpen && !node.peers[other.pnn].isConnected;
+    return (node.runningAtMs === Infinity || nowMs - node.bootedAtMs < deadMs) && nodes.some(isMissed);
+  }
+
+  resign() {
+    this.leader = undefined;
+    this.endHolder();
+    this.#hasLostLock = false;
   }
 
   /** SIGTERM, or with `isKilled` SIGKILL, which leaves the key. */
@@ -59,7 +82,7 @@ export class ModelRecoverd {
     const { etcd } = this.#world;
     if (this.holder === undefined) return;
     if (!isKilled && this.#node.reachesEtcd && etcd.hasQuorum && etcd.lock === this.holder.lock)
-      etcd.lock = undefined;
+      [etcd.lock, this.#isCalling] = [undefined, true];
     this.holder = undefined;
     this.#hasLostLock = true;
     this.#world.note(`node ${this.#node.pnn} has lost the lock`);
@@ -77,7 +100,7 @@ export class ModelRecoverd {
     }
   }
 
-  #onBroadcast(pnn) {
+  onBroadcast(pnn) {
     this.#node.onBroadcast(pnn);
     this.#heardAtMs = this.#world.nowMs;
     if (pnn === undefined) this.take();
@@ -85,23 +108,23 @@ export class ModelRecoverd {
   }
 
   #broadcast(pnn) {
-    this.#node.send('all', (other) => other.recoverd.#onBroadcast(pnn));
+    this.#node.send('all', (other) => other.recoverd.onBroadcast(pnn));
   }
 
-  /** The nodes that it has as connected and not banned. It does not learn of the ban of a node that is silent. */
+  /** The nodes that it has as connected and active. It does not learn of the ban of a node that is silent. */
   #active() {
     const { nodes, network, nowMs } = this.#world;
     const { pnn: own, peers } = this.#node;
-    for (const { pnn, ban, isWorking } of nodes)
+    for (const { pnn, isInactive, isWorking } of nodes)
       if (isWorking && network.flows(pnn, own, nowMs) && network.flows(own, pnn, nowMs))
-        this.#isBanned[pnn] = ban !== undefined;
-    return nodes.filter(({ pnn }) => peers[pnn].isConnected && !this.#isBanned[pnn]);
+        this.#isInactive[pnn] = isInactive;
+    return nodes.filter(({ pnn }) => peers[pnn].isConnected && !this.#isInactive[pnn]);
   }
 
   tick() {
     const { nowMs, profile } = this.#world;
     const node = this.#node;
-    const isInactive = node.ban !== undefined;
+    const { isInactive } = node;
     if (nowMs >= this.#broadcastAtMs) {
       this.#broadcastAtMs = nowMs + BROADCAST_MS;
       if (isInactive || !this.mayLead) {
@@ -110,6 +133,8 @@ export class ModelRecoverd {
         this.#hasLostLock = false;
       } else if (this.leader === node.pnn && this.#awaited === undefined) this.#broadcast(node.pnn);
     }
+    if (this.#isCalling) this.#broadcast(undefined);
+    this.#isCalling = false;
     if (isInactive || this.holder === undefined) this.#recoversAtMs = undefined;
     if (this.#awaited !== undefined) this.#goOnWithElection();
     else if (isInactive) this.#heardAtMs = Math.max(this.#heardAtMs, nowMs - profile.leaderTimeoutMs + 1_000);
@@ -138,7 +163,7 @@ export class ModelRecoverd {
     this.#awaited = undefined;
     this.#heardAtMs = world.nowMs;
     if (awaited.length === 0) this.#broadcast(undefined);
-    else if (this.leader === node.pnn && this.holder === undefined && node.ban === undefined) {
+    else if (this.leader === node.pnn && this.holder === undefined && !node.isInactive) {
       world.onLongBan(node);
       this.leader = undefined;
     }
@@ -168,7 +193,7 @@ export class ModelRecoverd {
       world.note(`node ${pnn} recovers nodes ${members.join(', ')}`);
       for (const one of active) {
         one.recover(nowMs, members);
-        one.recoverd.#isBanned = [...this.#isBanned]; // a recovery gives all nodes the leader's flags
+        one.recoverd.#isInactive = [...this.#isInactive]; // a recovery gives all nodes the leader's flags
       }
       this.#recoversAtMs = undefined;
     }

@@ -1,4 +1,5 @@
 /** A cluster in memory, with the shipped fence on each node. It checks the invariant after each tick. */
+import { tcpTimeoutMs } from '../../src/ctdb/give-up.ts';
 import { PROFILES } from '../../src/ctdb/profiles.ts';
 import { Random } from '../sim/random.ts';
 import { ModelEtcd } from './model-etcd.ts';
@@ -18,9 +19,26 @@ export class Model {
   stopped = new Set();
   longBanned = new Set();
 
-  constructor({ size, profile, leader, seed, isTracing = false }) {
+  hasAddresses = true;
+  cachesWrites = false;
+  /** The holder's record names no node, as that of an earlier release may not. */
+  isNameless = false;
+  /** For how long a ban takes to release the addresses. */
+  releaseMs = 0;
+  tcpRetries = 15;
+  controlTimeoutMs = 60_000;
+  /** Until then, both sides may serve: the windows of "What remains" in docs/safety.md. */
+  excusedUntilMs = 0;
+  /** By pair of nodes, when the first last could grant files that the second had open. */
+  #grantedAtMs;
+  /** By pair of nodes, when the first last could get an answer from the second. */
+  #reachedAtMs;
+
+  constructor({ size, profile, leader, seed, isTracing = false, site = {} }) {
     const { config, tunables, leaderTimeoutS } = PROFILES[profile];
-    Object.assign(this, { size, isTracing, random: new Random(seed) });
+    Object.assign(this, { size, isTracing, random: new Random(seed) }, site);
+    this.#grantedAtMs = new Array(size * size).fill(undefined);
+    this.#reachedAtMs = new Array(size * size).fill(0);
     this.profile = {
       ttlMs: config.lock_ttl * 1_000,
       refreshMs: config.refresh * 1_000,
@@ -59,13 +77,21 @@ export class Model {
     node.isOff = !resets;
   }
 
+  /** Both nodes give each other up at once, and can connect again after so long. */
+  reset(one, other, ms) {
+    one.setConnected(other.pnn, false);
+    other.setConnected(one.pnn, false);
+    this.network.refuse(one.pnn, other.pnn, this.nowMs + ms);
+  }
+
   /** Ends all faults. */
   heal() {
     this.note('all is healed');
     this.etcd.heal(this.nowMs);
     for (const node of this.nodes) {
       node.boot();
-      Object.assign(node, { isHung: false, reachesEtcd: true });
+      Object.assign(node, { isHung: false, reachesEtcd: true, hasStorage: true });
+      node.setStopped(false);
       node.recoverd.mayLead = true;
       for (const { pnn } of this.nodes) this.network.heal(node.pnn, pnn, this.nowMs);
     }
@@ -103,11 +129,20 @@ export class Model {
   #connect(node) {
     const { network, nowMs } = this;
     for (const other of this.nodes) {
-      if (other.peers[node.pnn].isConnected || other.isOff || !network.isOpen(other.pnn, node.pnn)) continue;
+      if (node.peers[other.pnn].isConnected) this.#timeOut(node, other);
+      if (
+        other.peers[node.pnn].isConnected ||
+        other.isOff ||
+        other.isPaused ||
+        !network.isOpen(other.pnn, node.pnn)
+      )
+        continue;
       if (node.peers[other.pnn].isConnected) node.setConnected(other.pnn, false);
       else if (other.isWorking && network.isOpen(node.pnn, other.pnn)) {
         // The dials of one node leave together, so its connections come up within one such period.
-        if ((nowMs + (node.pnn + other.pnn) * 3 * TICK_MS) % DIAL_MS !== 0) continue;
+        const isDialed = (nowMs + (node.pnn + other.pnn) * 3 * TICK_MS) % DIAL_MS === 0;
+        if (node.isRetired || other.isRetired || !network.accepts(node.pnn, other.pnn, nowMs, isDialed))
+          continue;
         network.reset(node.pnn, other.pnn);
         node.setConnected(other.pnn, true);
         other.setConnected(node.pnn, true);
@@ -115,15 +150,45 @@ export class Model {
     }
   }
 
+  /** The kernel of a hung ctdbd still acknowledges. */
+  #timeOut(node, other) {
+    const { network, nowMs } = this;
+    const pair = node.pnn * this.size + other.pnn;
+    const flows = network.flows(node.pnn, other.pnn, nowMs) && network.flows(other.pnn, node.pnn, nowMs);
+    if (flows && other.isWorking) this.#reachedAtMs[pair] = nowMs;
+    else if (
+      !(flows && other.isHung) &&
+      nowMs - this.#silentSinceMs(node, other) >= tcpTimeoutMs(this.tcpRetries)
+    )
+      node.setConnected(other.pnn, false);
+  }
+
+  #silentSinceMs(one, other) {
+    return Math.max(this.#reachedAtMs[one.pnn * this.size + other.pnn], one.peers[other.pnn].sinceMs);
+  }
+
   #check(one, other) {
-    if (!one.hasSessions) return;
+    if (one === other || !one.sessions.areOpen || one.isPaused) return;
+    const { nowMs } = this;
+    const pair = one.pnn * this.size + other.pnn;
     const isGivenUp = !one.peers[other.pnn].isConnected;
-    const isLeftOut =
-      one.generation !== undefined && !one.vnnMap.includes(other.pnn) && other.ban === undefined;
-    if (other.hasSessions && (isGivenUp || isLeftOut))
-      this.fail(`node ${one.pnn} has given node ${other.pnn} up, and both serve files`);
+    const isTimedOut = one.isWorking && nowMs - this.#silentSinceMs(one, other) >= this.controlTimeoutMs;
+    // A session that begins on an inactive node before its databases are frozen is in "What remains".
+    const isLate = other.isInactive && other.sessions.sinceMs >= other.inactiveAtMs;
+    const isLeftOut = one.generation !== undefined && !one.vnnMap.includes(other.pnn) && !isLate;
+    if (other.sessions.areOpen && (isGivenUp || isTimedOut || isLeftOut)) this.#grantedAtMs[pair] = nowMs;
+    // A new connection does not close a file that was granted twice.
+    const isGrantedTwice = Math.max(one.sessions.sinceMs, other.sessions.sinceMs) <= this.#grantedAtMs[pair];
+    if (isGrantedTwice && !other.isPaused && nowMs > this.excusedUntilMs)
+      this.fail(`node ${one.pnn} has stopped counting node ${other.pnn}, and both serve files`);
     // Addresses move only after a recovery without their node.
-    if (isGivenUp && !one.vnnMap.includes(other.pnn) && other.isHung && other.hasAddresses)
-      this.fail(`hung node ${other.pnn} keeps its addresses`);
+    if (
+      isGivenUp &&
+      !one.vnnMap.includes(other.pnn) &&
+      other.hasAddresses &&
+      !other.isPaused &&
+      nowMs > this.excusedUntilMs
+    )
+      if (other.isHung || other.ban !== undefined) this.fail(`node ${other.pnn} keeps its addresses`);
   }
 }

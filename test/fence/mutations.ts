@@ -15,6 +15,9 @@ const [rule, situation, facts, observer, link, stop, loop, timing, lockWatch, le
   ],
 ].map(inFile);
 
+const [resets, stepDown] = ['resets', 'step-down'].map(inFile);
+const ctdb = (name, ...rest) => ({ ...rule(...rest), file: `src/ctdb/${name}.ts` });
+
 const LOST = "link !== 'answering' || silentMs >= patienceMs";
 const LEADS = "isGivenUp && leader !== undefined && sideOf(leader) !== 'unreachable'";
 
@@ -53,7 +56,7 @@ export const MUTATIONS = [
   situation('an unknown holder is taken for alive', "lock === 'free' || isBoth", "lock === 'free'"),
   situation('nobody waits to learn whether the holder renews', 'silentMs >= limits.lastMomentMs', 'true'),
   situation('a half cut is no cause', 'lost.some((peer) => outranks(peer, self))', 'false'),
-  situation('an inactive node outranks', " || standing === 'inactive'", ''),
+  situation('an inactive node outranks', "standing === 'inactive' || self.isStopped", 'self.isStopped'),
   situation('both sides of a half cut yield', '? pnn < self.pnn :', '? true :'),
   situation(
     'a waiting node outranks one that serves',
@@ -77,8 +80,12 @@ export const MUTATIONS = [
   observer('a renewal from before the silence counts', 'Math.max(-Infinity, ...quietSinceMs)', '-Infinity'),
   lockWatch('a new raft leader counts as a renewal', 'sample.raftTerm !== baseline.raftTerm', 'false'),
   lockWatch('a holder is idle after one refresh', 'record.refreshMs + RENEWAL_SHOWS_MS', 'record.refreshMs'),
-  timing('there is no margin', 'patienceMs: provenMs - marginMs', 'patienceMs: deadMs'),
-  timing('the patience is half the keepalive', 'patienceMs: provenMs - marginMs', 'patienceMs: deadMs / 3'),
+  timing('there is no margin', 'Math.max(provenMs - marginMs, QUIET_MS)', 'giveUpMs'),
+  timing(
+    'the patience is a third of the keepalive',
+    'Math.max(provenMs - marginMs, QUIET_MS)',
+    'giveUpMs / 3',
+  ),
   rule(
     'a node that hangs is taken to be still starting',
     '(s) => s.isCtdbdLost',
@@ -95,16 +102,50 @@ export const MUTATIONS = [
   stop("an administrator's ban is replaced", 'banS > BAN_S', 'false'),
   stop(
     'sessions are killed only once',
-    "if (this.#phase === 'freezing' || (hasCause && !state.isFrozen))",
-    'if (false)',
+    "this.#phase === 'serving' || (this.#phase === 'frozen' && state.isFrozen)",
+    'true',
   ),
   stop('a ban that a recovery has thawed is only renewed', 'if (isThawed) daemon.ban(pnn, 0);', ''),
-  stop('a hung node keeps its addresses', 'this.#tools.machine.removeAddresses(state.publicAddresses);', ''),
+  stop(
+    'a fenced node keeps its addresses until CTDB has released them',
+    '      machine.removeAddresses(addresses);',
+    '',
+  ),
   stop('a fenced node recovers as soon as it has the lock', 'daemon.deferRecovery(DEFER_S);', ''),
   leaderCare('the holder of a hung ctdbd is not ended', '&& !this.#hasReleased', '&& false'),
-  leaderCare(
-    'the holder of a hung ctdbd is ended late',
-    'const RELEASE_AHEAD_MS = 1_500;',
-    'const RELEASE_AHEAD_MS = -1_000;',
+  timing('the holder of a hung ctdbd is ended late', 'RELEASE_AHEAD_MS = 1_500', 'RELEASE_AHEAD_MS = -1_000'),
+  stop('a session that caches writes is killed', 'this.#endedAtMs - this.#causeAtMs >= DRAIN_MS', 'true'),
+  stop('a ban ends while a session drains', " || this.#phase === 'draining'", ''),
+  rule('a stop or a ban by others is no cause', 's.isNewlyInactive', 'false'),
+  loop('a stop is noticed only with the next ping', 'this.#tools.daemon.checkNodes(this.#ask)', 'void 0'),
+  stop('a stopped node stays thawed', 'this.isFenced && state.isStopped && state.isRecovered', 'false'),
+  observer(
+    'a new fence forgets a stop',
+    'banS > 0 || (hasEverRecovered && !isRecovered)',
+    'banS > 6 || banS === 3',
+  ),
+  rule('a node that is back is forgiven', 's.yieldsAfterReset', 'false'),
+  resets('both yield after a reset', 'rank === own ? pnn < serving.state.pnn : rank > own', 'true'),
+  resets('a node that has lost the leader keeps its rank', 'hasLostLeader ? 0 : 1', '1'),
+  resets('a node that has stopped meanwhile yields again', ' || nowMs - agoMs < serving.atMs', ''),
+  resets('a node that was dropped in a pause goes on', 'link.stallMs(nowMs) >= limits.patienceMs', 'false'),
+  link('a stall is no silence', 'this.#owedMs(nowMs) + this.stallMs(nowMs)', 'this.#owedMs(nowMs)'),
+  loop('a node that has stalled keeps its rank', '!this.#observer.hasOverslept(this.#tools.now())', 'true'),
+  situation('a holder without a name is taken to be near', 'isGivenUp && !facts.hasBroadcasts', 'isGivenUp'),
+  ctdb(
+    'lone-start',
+    'a node that starts alone takes a free lock',
+    'if (!isLoneStart(state)) return 0;',
+    'return 0;',
+  ),
+  ctdb('give-up', 'ControlTimeout does not count', 'controlTimeoutMs || Infinity', 'Infinity'),
+  observer('tcp_retries2 does not count', 'tcpRetries: this.#tcpRetries', 'tcpRetries: undefined'),
+  observer('the limits of other nodes do not count', 'Math.min(shortestMs, link.giveUpMs)', 'Infinity'),
+  rule('an unhealthy holder keeps the lock', '(s) => s.stepsDown', '() => false'),
+  stepDown('an unhealthy holder waits for ever', 'OFFER_MS = 20_000', 'OFFER_MS = 300_000'),
+  observer(
+    'a new leader takes itself for one without the lock',
+    'this.#claimsLead && change === undefined',
+    'this.#claimsLead',
   ),
 ];

@@ -1,18 +1,29 @@
 /** What happens to the model, and what has to be true afterwards. Each schedule follows from its family and its number. */
-import { limitsOf } from '../../src/fence/timing.ts';
+import { limitsOf, STEP_MS } from '../../src/fence/timing.ts';
 import { Random } from '../sim/random.ts';
 import { Model } from './model.ts';
 
-// A ban, a lease that etcd has restarted, two elections, a deferred recovery and the start of smbd.
-const BACK_MS = 60_000;
+// A ban, sessions that drain, a lease that etcd has restarted, two elections, a deferred recovery, the wait of a node that
+// starts alone, and the start of smbd.
+const BACK_MS = 90_000;
 
-const serves = (node) => node.hasSessions && node.generation !== undefined;
+// "What remains" in docs/safety.md: for how long both sides can serve after a connection is back, a reset that lasts, and
+// the waking of a machine.
+const WINDOW_MS = { back: 750, reset: 6_000, waking: 1_500 };
+
+const serves = (node) => node.sessions.areOpen && node.generation !== undefined;
 
 function modelOf(seed, isTracing, given = {}) {
   const random = new Random(seed);
   const size = given.size ?? random.integer(2, 5);
   const profile = random.chance(0.25) ? 'default' : 'fast';
-  const options = { size, profile, leader: random.integer(0, size - 1), seed: random.bits(), ...given };
+  const site = {
+    hasAddresses: random.chance(0.7),
+    releaseMs: random.pick([0, 0, 1_500, 12_000]),
+    cachesWrites: random.chance(0.2),
+    ...given.site,
+  };
+  const options = { size, profile, leader: random.integer(0, size - 1), seed: random.bits(), ...given, site };
   const model = new Model({ ...options, isTracing });
   model.note(JSON.stringify(options));
   return model;
@@ -23,7 +34,7 @@ function modelOf(seed, isTracing, given = {}) {
  * that may lead, and has lost that one.
  */
 function expectService(model, needsLeader = true) {
-  const canHold = (node) => node.isWorking && node.reachesEtcd && node.recoverd.mayLead;
+  const canHold = (node) => node.isWorking && !node.isStopped && node.reachesEtcd && node.recoverd.mayLead;
   if (!model.etcd.hasQuorum || !model.nodes.some(canHold)) return;
   const isServed = () =>
     model.nodes.some((node) => node.isWorking && serves(node) && !(needsLeader && node.isRecovering));
@@ -52,6 +63,22 @@ const settle = (model) => model.run(model.deadMs + model.profile.intervalMs + 20
 function cutBoth(model, one, other) {
   model.network.cut(one.pnn, other.pnn, model.nowMs);
   model.network.cut(other.pnn, one.pnn, model.nowMs);
+}
+
+const othersOf = (model, node) => model.nodes.filter((other) => other !== node);
+const leaderOf = (model) => model.nodes.find(({ recoverd }) => recoverd.holder !== undefined);
+const allOf = (model) => model.nodes.map(({ pnn }) => pnn);
+
+function isolate(model, node) {
+  for (const other of othersOf(model, node)) cutBoth(model, node, other);
+}
+
+function pause(model, node, ms) {
+  node.isPaused = true;
+  model.run(ms);
+  node.isPaused = false;
+  model.note(`node ${node.pnn} wakes`);
+  model.excusedUntilMs = model.nowMs + WINDOW_MS.waking;
 }
 
 /** One pattern of cuts, all at once. The digits of `number` say which node leads, and what is cut. */
@@ -115,7 +142,7 @@ const SINGLE_FAULTS = {
     }
   },
   'a node loses power, and the holder is killed': (model, node) => {
-    const leader = model.nodes.find(({ recoverd }) => recoverd.holder !== undefined);
+    const leader = leaderOf(model);
     model.kill(node, false);
     leader.recoverd.endHolder(true);
     return model.size > 4 ? [leader.pnn] : model.nodes.map(({ pnn }) => pnn);
@@ -151,7 +178,7 @@ const SINGLE_FAULTS = {
   'a fence is started again': (model, node) => node.startFence(750),
   'a fence is started again while its node is cut off': (model, node) => {
     node.reachesEtcd = false;
-    for (const other of model.nodes) if (other !== node) cutBoth(model, node, other);
+    isolate(model, node);
     model.run(model.random.between(0, model.deadMs - limitsOf(model.deadMs).marginMs - 2_000));
     node.startFence(750);
     return [node.pnn];
@@ -173,18 +200,18 @@ const SINGLE_FAULTS = {
   'a node loses its network': (model, node) => {
     node.reachesEtcd = false;
     node.lockedUntilMs = model.nowMs + model.random.between(0, 2 * model.deadMs + 40_000);
-    for (const other of model.nodes) if (other !== node) cutBoth(model, node, other);
+    isolate(model, node);
     return [node.pnn];
   },
   'a node loses its network for a third of the keepalive': (model, node) => {
-    for (const other of model.nodes) if (other !== node) cutBoth(model, node, other);
+    isolate(model, node);
     model.run(model.deadMs / 3);
     model.heal();
   },
   'a banned node loses its network': (model, node) => {
     node.setBan(100);
     model.run(15_000);
-    for (const other of model.nodes) if (other !== node) cutBoth(model, node, other);
+    isolate(model, node);
     return [node.pnn];
   },
   'two nodes lose each other': (model, node) => {
@@ -195,12 +222,141 @@ const SINGLE_FAULTS = {
   },
 };
 
-function playSingleFault(seed, isTracing) {
-  const model = modelOf(seed, isTracing);
-  const [name, fault] = model.random.pick(Object.entries(SINGLE_FAULTS));
+/** The other ways in which a node leaves. Each returns who may stop. `site` is what the fault needs of the cluster. */
+const DEPARTURES = {
+  'a node is stopped, and continued': (model, node) => {
+    node.setStopped(true);
+    model.run(model.random.between(500, model.random.pick([2_000, 30_000])));
+    node.setStopped(false);
+    return [node.pnn];
+  },
+  'a node is banned by others': (model, node) => {
+    node.setBan(model.random.pick([3, 20, 60]));
+    return [node.pnn];
+  },
+  'the connections of a node are reset': (model, node) => {
+    const ms = model.random.between(375, model.random.pick([1_000, 10_000]));
+    const others = othersOf(model, node);
+    const isLeader = node === leaderOf(model);
+    model.excusedUntilMs = model.nowMs + Math.min(ms + WINDOW_MS.back, WINDOW_MS.reset);
+    for (const other of others) model.reset(node, other, ms);
+    return (isLeader ? others : [node]).map(({ pnn }) => pnn);
+  },
+  'the connection of two nodes is reset': (model, node) => {
+    const [first, second] = [node, model.random.pick(othersOf(model, node))].sort((a, b) => a.pnn - b.pnn);
+    const ms = model.random.between(375, model.random.pick([1_000, 10_000]));
+    model.excusedUntilMs = model.nowMs + Math.min(ms + WINDOW_MS.back, WINDOW_MS.reset);
+    model.reset(first, second, ms);
+    return [second === leaderOf(model) ? first.pnn : second.pnn];
+  },
+  'a node crashes, and starts again at once': (model, node) => {
+    model.kill(node, true);
+    model.run(model.random.between(0, 3_000));
+    node.boot();
+  },
+  'a follower is paused, and some of its connections resume late or never': (model) => {
+    const { network, random, deadMs } = model;
+    const node = random.pick(othersOf(model, leaderOf(model)));
+    const late = othersOf(model, node).filter(() => random.chance(0.5));
+    for (const { pnn } of late) network.cut(pnn, node.pnn, model.nowMs);
+    pause(model, node, random.between(limitsOf(deadMs).marginMs + 500, deadMs - 2_000));
+    for (const { pnn } of late) if (random.chance(0.5)) network.heal(pnn, node.pnn, model.nowMs);
+    return [node.pnn];
+  },
+  'a node is paused for any time, and its network may stay away': (model, node) => {
+    const isLeader = node === leaderOf(model);
+    if (model.random.chance(0.5)) isolate(model, node);
+    pause(model, node, model.random.between(0, 3 * model.deadMs));
+    settle(model);
+    if (isLeader) model.longBanned.delete(node.pnn); // CTDB's own answer to a leader that has lost the lock
+    // A holder that wakes in time renews, and so keeps the other side stopped.
+    return isLeader ? allOf(model) : [node.pnn];
+  },
+  'a fence is started again while its node is fenced': (model) => {
+    const leader = leaderOf(model);
+    const node = model.random.pick(othersOf(model, leader));
+    isolate(model, node);
+    settle(model);
+    node.startFence(750);
+    leader.recoverd.mayLead = false;
+    model.run(model.random.between(0, 3_000));
+    for (const { recoverd } of othersOf(model, node)) recoverd.mayLead = false;
+    return allOf(model);
+  },
+  'a retired node is switched on, and the lead moves': (model) => {
+    if (model.size < 3) return [];
+    const node = model.random.pick(othersOf(model, leaderOf(model)));
+    const setRetired = (isRetired) => {
+      node.isRetired = isRetired;
+      for (const other of model.nodes) other.reloadNodes();
+    };
+    model.kill(node, true);
+    setRetired(true);
+    model.run(5_000);
+    node.boot();
+    model.run(model.random.between(0, 100_000));
+    const leader = leaderOf(model);
+    if (model.random.chance(0.5)) leader.recoverd.endHolder(model.random.chance(0.5));
+    else model.kill(leader, model.random.chance(0.5));
+    if (model.run(BACK_MS, () => leaderOf(model) === node)) model.fail('the retired node leads');
+    model.kill(node, true);
+    setRetired(false);
+    return [];
+  },
+  'the holder is cut off, and its record names no node': {
+    site: () => ({ isNameless: true }),
+    play: (model) => {
+      const leader = leaderOf(model);
+      isolate(model, leader);
+      return othersOf(model, leader).map(({ pnn }) => pnn);
+    },
+  },
+  'a node is cut off, and another limit undercuts the keepalive': {
+    site: (random) => random.pick([{ tcpRetries: 5 }, { controlTimeoutMs: 15_000 }]),
+    play: (model, node) => {
+      node.reachesEtcd = false;
+      isolate(model, node);
+      return [node.pnn];
+    },
+  },
+  'the keepalive is raised node by node, and a node is cut off in the middle': (model, node) => {
+    for (const other of model.nodes) if (model.random.chance(0.5)) other.keepaliveLimit *= 5;
+    model.run(model.random.between(0, 5_000));
+    node.reachesEtcd = false;
+    isolate(model, node);
+    model.run(5 * model.deadMs);
+    return allOf(model); // with unequal keepalives, an election can wait for longer than the fence waits for a leader
+  },
+  'the leader loses the other nodes, and its storage then or later': (model) => {
+    const leader = leaderOf(model);
+    isolate(model, leader);
+    const isLate = model.random.chance(0.5);
+    if (isLate) model.run(model.random.between(0, 3 * model.deadMs));
+    leader.hasStorage = false;
+    const othersServe = () => othersOf(model, leader).every((node) => serves(node) && !node.isRecovering);
+    model.run(model.deadMs + model.profile.intervalMs);
+    if (!model.run(60_000 - model.deadMs, othersServe)) model.fail('the healthy nodes do not serve');
+    return isLate ? allOf(model) : [leader.pnn];
+  },
+  'all but the leader lose power, and it is unhealthy for a while': (model) => {
+    const leader = leaderOf(model);
+    for (const other of othersOf(model, leader)) model.kill(other, false);
+    leader.hasStorage = false;
+    model.run(model.random.between(0, model.deadMs + 60_000));
+    leader.hasStorage = true;
+    if (!model.run(BACK_MS, () => serves(leader) && !leader.isUnhealthy))
+      model.fail('the survivor stays away');
+    return [leader.pnn];
+  },
+};
+
+const playOneOf = (faults) => (seed, isTracing) => {
+  const random = new Random(seed + 1);
+  const [name, fault] = random.pick(Object.entries(faults));
+  const model = modelOf(seed, isTracing, { site: fault.site?.(random) });
   const node = model.random.pick(model.nodes);
   model.note(`${name}: node ${node.pnn}`);
-  const mayStop = fault(model, node) ?? [];
+  const mayStop = (fault.play ?? fault)(model, node) ?? [];
   settle(model);
   expectService(model);
   model.run(Math.max(0, (node.ban?.seconds > 6 ? node.ban.untilMs : 0) - model.nowMs));
@@ -208,19 +364,25 @@ function playSingleFault(seed, isTracing) {
   model.run(Math.max(0, node.lockedUntilMs - model.nowMs));
   expectNoStop(model, mayStop);
   expectNoLongBan(model);
-}
+};
 
 const EVENTS = {
   'cut one way': (model, node, other) => model.network.cut(node.pnn, other.pnn, model.nowMs),
   cut: cutBoth,
-  isolate: (model, node) => model.nodes.forEach((other) => other === node || cutBoth(model, node, other)),
+  isolate,
   mend: (model, node, other) => {
     model.network.heal(node.pnn, other.pnn, model.nowMs);
     model.network.heal(other.pnn, node.pnn, model.nowMs);
   },
   'cut or mend etcd': (model, node) => (node.reachesEtcd = !node.reachesEtcd),
+  'stop or continue': (model, node) => node.isWorking && node.setStopped(!node.isStopped),
+  'lose or regain the storage': (model, node) => (node.hasStorage = !node.hasStorage),
   'etcd fails': (model) => model.etcd.failUntil(model.nowMs + model.random.between(1_000, 12_000)),
-  'hang or wake': (model, node) => (node.isHung = node.isAlive && !node.isHung),
+  'hang or wake': (model, node) => {
+    // An assumption of docs/proofs.md: ctdbd answers once more after others have stopped or banned it.
+    if (model.nowMs - node.inactiveAtMs <= STEP_MS && node.isStopped) model.run(STEP_MS);
+    node.isHung = node.isAlive && !node.isHung;
+  },
   'die or boot': (model, node) => {
     if (node.isAlive) model.kill(node, model.random.chance(0.5));
     else node.boot();
@@ -252,7 +414,8 @@ export const FAMILIES = {
   'patterns-3': pattern(3, true),
   'patterns-4': pattern(4, false),
   'patterns-5': pattern(5, false),
-  'single-faults': { play: playSingleFault },
+  'single-faults': { play: playOneOf(SINGLE_FAULTS) },
+  departures: { play: playOneOf(DEPARTURES) },
   sequences: { play: playSequence },
 };
 

@@ -203,11 +203,11 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
     const tool = await toolFor(bench, ctdbd.process);
     const say = async (...args) => (await runAdmin(args, { ...bench.environment, ...tool })).stdout;
     assert.equal(valueOf(await metrics(bench, tool), 'fenced'), undefined);
-    writeFenceReport(ctdbd.process.pid, {});
+    await writeFenceReport(ctdbd.process.pid, {});
     assert.equal(valueOf(await metrics(bench, tool), 'fenced'), 0);
     assert.equal(JSON.parse(await say('status', '--json')).fenced, null);
 
-    writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
+    await writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
     const read = await metrics(bench, tool);
     assert.equal(valueOf(read, 'fenced'), 1);
     assert.equal(valueOf(read, 'fenced_since_timestamp_seconds', { cause: FENCED.cause }), 1_767_225_600);
@@ -220,7 +220,7 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
   test('docs/operations.md lists every metric with its meaning, and no other', async () => {
     await using bench = await LockBench.make(cluster, settings);
     await using ctdbd = await FakeCtdbd.start({});
-    writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
+    await writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
     const env = { ...bench.environment, ...(await toolFor(bench, ctdbd.process)) };
     const holder = await bench.hold();
     const { stdout } = await runAdmin(['status', '--openmetrics'], env);

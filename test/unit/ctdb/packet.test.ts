@@ -83,7 +83,9 @@ test('damage anywhere causes no other error than a ProtocolError', () => {
 test('a list of another length than its count says is refused, and a deleted node is left out', () => {
   const node = (pnn, flags) => Buffer.concat([words(pnn, flags, 2), Buffer.of(10, 0, 0, pnn)], 36);
   const map = Buffer.concat([words(2), node(0, 0x11), node(1, 0x21)]);
-  assert.deepEqual(nodesOf(map), [{ pnn: 1, address: '10.0.0.1', isDisconnected: true, isStopped: true }]);
+  assert.deepEqual(nodesOf(map), [
+    { pnn: 1, address: '10.0.0.1', isDisconnected: true, isStopped: true, isUnhealthy: false },
+  ]);
   for (const wrong of [map.subarray(0, -4), Buffer.concat([map, words(0)])])
     assert.throws(() => nodesOf(wrong), ProtocolError);
 });

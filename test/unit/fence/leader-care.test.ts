@@ -7,11 +7,14 @@ import { limitsOf, STEP_MS } from '../../../src/fence/timing.ts';
 function endsOf({ helpersAt = () => [7], broadcastAt = () => 'none', silentAt = () => 0, deadMs = 25_000 }) {
   let nowMs = 0;
   const ends = [];
-  const care = new LeaderCare({
-    now: () => nowMs,
-    machine: { helpers: () => helpersAt(nowMs), endHelper: (pid) => ends.push([nowMs / 1_000, pid]) },
-    log: { error: (id) => ends.at(-1).push(id) },
-  });
+  const care = new LeaderCare(
+    {
+      now: () => nowMs,
+      machine: { helpers: () => helpersAt(nowMs), endHelper: (pid) => ends.push([nowMs / 1_000, pid]) },
+      log: { error: (id) => ends.at(-1).push(id) },
+    },
+    () => undefined,
+  );
   for (; nowMs < 100_000; nowMs += STEP_MS) {
     const pnn = broadcastAt(nowMs);
     if (pnn !== 'none') care.onBroadcast(pnn);

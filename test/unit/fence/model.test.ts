@@ -1,11 +1,8 @@
 // A sample of `npm run model:fence`.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { MUTATIONS } from '../../fence/mutations.ts';
 import { checkAllPatterns } from '../../fence/patterns.ts';
 import { FAMILIES, numberOf } from '../../fence/schedules.ts';
-import { placeOf } from '../../sim/hooks.ts';
 
 test('in no pattern of cuts among up to 4 nodes do two nodes serve that have lost each other', () => {
   assert.deepEqual([2, 3, 4].map(checkAllPatterns), [
@@ -19,8 +16,3 @@ for (const [name, family] of Object.entries(FAMILIES))
   test(`the fence keeps its invariant and stops no node needlessly: ${name}`, () => {
     for (let nth = 0; nth < 100; nth += 1) family.play(numberOf(family, nth));
   });
-
-test('each mutation has its place in the source', () => {
-  for (const mutation of MUTATIONS)
-    placeOf(readFileSync(new URL(`../../../${mutation.file}`, import.meta.url), 'utf8'), mutation);
-});

@@ -1,0 +1,178 @@
+// What the fence does and tells, in which order. The model in test/fence judges whether that is safe.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Fence } from '../../../src/fence/loop.ts';
+import { STEP_MS } from '../../../src/fence/timing.ts';
+import { addressOf, stateOf } from '../../fence/doubles.ts';
+
+const FAST = { deadMs: 6_000, intervalMs: 1_000, publicAddresses: ['192.0.2.1'] };
+const INACTIVE = { isRecovered: false, isRecovering: true, isFrozen: true };
+const without = (lost) =>
+  [0, 1, 2].map((pnn) => ({ pnn, address: addressOf(pnn), isDisconnected: pnn === lost }));
+
+/**
+ * Runs a fence, and returns what it has done as `[millisecond, action]`, and what it has reported.
+ * @param stateAt the changes to ctdbd's state at a time; undefined while ctdbd hangs
+ * @param at called before each step
+ */
+function run({ ms, stateAt, at = () => undefined, isEnabled = true, isLockFree = false, helpers = [] }) {
+  let nowMs = 0;
+  let onView;
+  const [actions, reports, owed, reads] = [[], [], [], []];
+  const ignore = () => undefined;
+  const note = (action) => () => void actions.push([nowMs, action]);
+  const logged = (id) => void actions.push([nowMs, id]);
+  const fence = new Fence({
+    now: () => nowMs,
+    log: { error: logged, notice: logged, detail: ignore },
+    report: (changes) => reports.push(changes),
+    daemon: {
+      readState: (on) => owed.push(on),
+      checkNodes: (on) => owed.push(() => on()),
+      ping: (_, on) => owed.push(() => on(Infinity)),
+      ban: note('ban'),
+      resign: note('resign'),
+      callElection: note('election'),
+      announceAddresses: note('announce'),
+      deferRecovery: ignore,
+      send: ignore,
+    },
+    machine: {
+      suspendSessions: note('suspend'),
+      removeAddresses: note('remove'),
+      endSessions: note('kill'),
+      helpers: () => helpers,
+      endHelper: ignore,
+      tcpRetries: () => 15,
+    },
+    watchLock: (on) => ((onView = on), () => (onView = undefined)),
+    readIsEnabled: (on) => reads.push(on),
+  });
+  for (; nowMs < ms; nowMs += STEP_MS) {
+    at(nowMs, fence);
+    fence.step();
+    const changes = stateAt(nowMs);
+    do {
+      for (const on of reads.splice(0)) on(isEnabled);
+      while (changes !== undefined && owed.length > 0) owed.shift()(stateOf({ ...FAST, ...changes }));
+    } while (reads.length > 0);
+    if (isLockFree) onView?.({ sentAtMs: nowMs });
+  }
+  const timesOf = (wanted) => actions.flatMap(([atMs, action]) => (action === wanted ? atMs : []));
+  return { actions, reports, timesOf };
+}
+
+const hangsAfterFirstAnswer = (atMs) => (atMs === 0 ? {} : undefined);
+const leads = (pnn, untilMs) => (atMs, fence) => atMs > 0 && atMs < untilMs && fence.onLeader(pnn);
+
+test('the sessions of a hung ctdbd stop at once, and are killed when its addresses have had a step to go', () => {
+  assert.deepEqual(run({ ms: 5_000, stateAt: hangsAfterFirstAnswer }).actions, [
+    [4_500, 'suspend'],
+    [4_500, 'remove'],
+    [4_500, 'ban'],
+    [4_500, 'fence-ctdbd'],
+    [4_750, 'kill'],
+  ]);
+});
+
+test('no session stays suspended when ctdbd wakes before that step', () => {
+  const { timesOf } = run({ ms: 5_000, stateAt: (atMs) => (atMs === 0 || atMs >= 4_500 ? {} : undefined) });
+  assert.deepEqual([timesOf('suspend'), timesOf('kill')[0]], [[4_500], 4_750]);
+});
+
+test('the sessions of a ctdbd that has never answered are killed at once, and the log says that its addresses stay', () => {
+  assert.deepEqual(run({ ms: 5_000, stateAt: () => undefined }).actions, [
+    [4_000, 'kill'],
+    [4_000, 'fence-ctdbd'],
+    [4_000, 'fence-failed'],
+  ]);
+});
+
+for (const [name, changes] of [
+  ['stopped', { isStopped: true }],
+  ['banned', { banS: 60 }],
+]) {
+  const scene = {
+    ms: 5_000,
+    at: leads(0, 1_500),
+    stateAt: (atMs) => (atMs < 1_250 ? {} : { ...INACTIVE, ...changes }),
+  };
+
+  test(`a leader that others have ${name} ends its sessions within a step and resigns, but does not count as fenced`, () => {
+    const { actions, reports } = run(scene);
+    assert.deepEqual(
+      new Set(actions.map(String)),
+      new Set(['1250,resign', '1250,kill', '1250,fence-inactive']),
+    );
+    assert.deepEqual(reports, [{ fenced: undefined }]);
+  });
+
+  test(`with fence = no, a leader that others have ${name} only resigns`, () => {
+    assert.deepEqual(run({ ...scene, isEnabled: false }).actions, [[1_250, 'resign']]);
+  });
+}
+
+test('a stop is reported with its cause until a recovery has taken the node back', () => {
+  const stateAt = (atMs) =>
+    atMs === 0 || atMs >= 8_000 ? {} : atMs < 6_000 ? undefined : { ...INACTIVE, banS: 6 };
+  const causes = (ms) => run({ ms, stateAt }).reports.map(({ fenced }) => fenced?.cause);
+  assert.deepEqual(causes(8_000), [undefined, 'fence-ctdbd']);
+  assert.deepEqual(causes(9_000), [undefined, 'fence-ctdbd', undefined]);
+});
+
+test('a new fence leaves the report of a node that is still fenced as it is', () => {
+  assert.deepEqual(run({ ms: 2_000, stateAt: () => INACTIVE }).reports, []);
+});
+
+/** Each 10 s, a recovery begins, ctdbd hangs for 6 s, and the node is banned. */
+const slowRecoveries = (between) => (atMs) => {
+  const inMs = atMs % 10_000;
+  if (inMs < 1_000) return { isRecovering: true, generation: 7 + Math.floor(atMs / 10_000) };
+  return inMs < 7_000 ? undefined : inMs < 9_000 ? { ...INACTIVE, banS: 6 } : between;
+};
+
+test('the second stop during one recovery names the command that ends the loop', () => {
+  const { timesOf, reports } = run({ ms: 20_000, stateAt: slowRecoveries(INACTIVE) });
+  assert.deepEqual(timesOf('fence-recovery-loop'), timesOf('fence-ctdbd').slice(1));
+  const { giveUpMs, command } = reports.find(({ recoveryLoop }) => recoveryLoop).recoveryLoop;
+  assert.deepEqual(
+    [giveUpMs, command],
+    [6_000, 'for n in 0 1 2; do ctdb -n $n setvar KeepaliveLimit 30; done'],
+  );
+});
+
+test('a release and a stop in one attempt are no loop, nor are stops in two recoveries', () => {
+  const { timesOf } = run({ ms: 20_000, stateAt: slowRecoveries({}), helpers: [7] });
+  assert.deepEqual(
+    ['lost-ctdbd', 'fence-ctdbd', 'fence-recovery-loop'].map((id) => timesOf(id).length),
+    [2, 2, 0],
+  );
+});
+
+test('the command also raises ControlTimeout where that would undercut the new keepalive', () => {
+  const stateAt = (atMs) => {
+    const changes = slowRecoveries(INACTIVE)(atMs);
+    return changes && { ...changes, controlTimeoutMs: 20_000 };
+  };
+  const { command } = run({ ms: 20_000, stateAt }).reports.find(
+    ({ recoveryLoop }) => recoveryLoop,
+  ).recoveryLoop;
+  assert.match(command, /setvar ControlTimeout 30;.* setvar KeepaliveLimit 30;/);
+});
+
+test('the election is called once, when the leader is lost and the lock is free', () => {
+  const electionsOf = (lost, isLockFree) =>
+    run({
+      ms: 4_000,
+      isLockFree,
+      at: leads(2, 1_000),
+      stateAt: (atMs) => (atMs < 1_000 ? {} : { nodes: without(lost) }),
+    }).timesOf('election');
+  assert.deepEqual([electionsOf(2, true), electionsOf(2, false), electionsOf(1, true)], [[1_000], [], []]);
+});
+
+test('after a recovery the addresses are announced, unless the node is fenced', () => {
+  const at = (atMs, fence) => atMs % 1_000 === 500 && fence.onRecovered();
+  const { timesOf } = run({ ms: 3_000, at, stateAt: (atMs) => (atMs < 1_000 ? {} : INACTIVE) });
+  assert.deepEqual(timesOf('announce'), [500]);
+});
