@@ -1,7 +1,7 @@
 import { TWO_HOLDERS } from './properties.ts';
 
 /**
- * Faults that docs/safety.md assumes not to happen: each, made to happen, has to give two holders, or the assumption would
+ * Faults that docs/proofs.md assumes not to happen: each, made to happen, has to give two holders, or the assumption would
  * not be needed.
  */
 export const ASSUMPTION_MUTATIONS = [
