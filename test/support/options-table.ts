@@ -1,4 +1,4 @@
-import { DESCRIBED_KEYS, SETTABLE_OPTIONS } from '../../packaging/release/key-texts.ts';
+import { DESCRIBED_KEYS } from '../../packaging/release/key-texts.ts';
 
 /** The line before and the line after each generated table in docs/configuration.md. */
 const BEGIN = (name) => `<!-- table of ${name}, written by test/support/write-options.ts -->`;
@@ -23,10 +23,6 @@ const TABLES = {
   keys: tableOf(
     ['key', 'meaning', 'default', 'value'],
     DESCRIBED_KEYS.filter((key) => !key.hasNoEffect).map(keyRow),
-  ),
-  'channel options': tableOf(
-    ['channel option', 'range'],
-    SETTABLE_OPTIONS.map(([name, want]) => row([code(name), want])),
   ),
 };
 
