@@ -63,11 +63,10 @@ async function untilTaken(
     const lock = await readLock();
     if (lock === 'taken' || interrupted.aborted) return;
     isLast = clock.now() >= endMs;
-    await tell((daemon) => {
-      if (lock === 'free') daemon.callElection(isLast ? 'all' : successor);
-      // The first election that a node loses keeps it out for only 0.5 s, and a release can take longer.
-      else if (lock === 'kept' && !isLast) daemon.resign(successor);
-    });
+    if (lock === 'free')
+      await tell((daemon) => {
+        daemon.callElection(isLast ? 'all' : successor);
+      });
   }
 }
 

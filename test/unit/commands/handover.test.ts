@@ -6,8 +6,7 @@ import { planHandover } from '../../../src/commands/handover/plan.ts';
 import { DROP_IN_FILES } from '../../../src/ctdb/drop-in.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
-// How long the first election that a node loses keeps it out of others.
-const FIRST_ELECTION_MS = 500;
+const ELECTION_TIMEOUT_MS = 3_000;
 const FLAGS = ['Disconnected', 'Banned', 'Stopped', 'Disabled', 'Unhealthy'];
 const isInactive = ({ flag }) => FLAGS.slice(0, 3).includes(flag);
 const printed = (stdout, code = 0) => ({ kind: 'exited', code, stdout, stderr: '' });
@@ -77,7 +76,7 @@ class FakeCtdb {
     this.sent.push('resign');
     if (this.ignores) return;
     for (const node of this.nodes)
-      if (node.pnn !== successor) node.outUntilMs = this.clock.now() + FIRST_ELECTION_MS;
+      if (node.pnn !== successor) node.outUntilMs = this.clock.now() + ELECTION_TIMEOUT_MS;
     if (this.leader !== 0) return;
     this.leader = undefined;
     this.in(this.releaseMs, () => {
