@@ -15,18 +15,17 @@ import {
   HEADER,
   KINDS,
   pausesTable,
-  PROFILE_TABLE_EVENTS,
   profilesTable,
   readTrials,
   TABLE_EVENTS,
   toLine,
+  writeBlock,
 } from './support/pauses-table.ts';
 import { Scene } from './support/scene.ts';
 
 // Lets things happen to a cluster of CTDB that serves files, and measures what its clients see of it, for three locks: this
 // project's, Samba's helper for etcd v2, and a lock file.
 
-const PAGE = fileURLToPath(new URL('../../docs/operations.md', import.meta.url));
 const TRIALS = fileURLToPath(new URL('../../dist/pauses.csv', import.meta.url));
 const ROOT = fileURLToPath(new URL('../../.cache/ctdb/bookworm', import.meta.url));
 
@@ -34,7 +33,10 @@ const ROOT = fileURLToPath(new URL('../../.cache/ctdb/bookworm', import.meta.url
 // keeps out of step with CTDB's own timers.
 const RERECOVERY_MS = 10_000;
 
-const EVENT_GROUPS = { notice: TABLE_EVENTS, profiles: PROFILE_TABLE_EVENTS };
+if (process.argv[2] === 'failover') {
+  await import('./bench-failover.ts');
+  process.exit();
+}
 
 const { values } = parseArgs({
   options: {
@@ -52,7 +54,8 @@ const { values } = parseArgs({
 });
 if (values.help) {
   console.log(`Usage: npm run bench:ctdb -- [OPTION]...
-  --events LIST     names from test/ctdb/support/events.ts, or the rows of a table in the manual: notice, profiles
+       npm run bench:ctdb -- failover --help
+  --events LIST     names from test/ctdb/support/events.ts, or notice: the rows of the table in the manual
   --kinds LIST      of ${Object.keys(KINDS).join(', ')}
   --profiles LIST   of ${Object.keys(PROFILES).join(', ')}
   --set NAME=VALUE  changes the profile: a tunable, lock_ttl, refresh or leaderTimeoutS
@@ -60,9 +63,9 @@ if (values.help) {
   --trials N        of each event
   --jobs N          so many clusters side by side; each trial has a cluster of its own
   --minutes N       repeats the events for so long instead
-  --add             to the trials in dist/pauses.csv; with --trials 0, only writes the tables from them
+  --add             to the trials in dist/pauses.csv; with --trials 0, only writes the table from them
 
-A table in docs/operations.md is rewritten when the trials of this version cover all its rows.
+The table in docs/operations.md is rewritten when the trials of this version cover all its rows.
 The run fails on a lost record, and on an election that the event gives no cause for.`);
   process.exit(0);
 }
@@ -116,7 +119,7 @@ async function measure({ kind, profile, trial }, events) {
 
 const events = values.events
   .split(',')
-  .flatMap((name) => EVENT_GROUPS[name] ?? name)
+  .flatMap((name) => (name === 'notice' ? TABLE_EVENTS : name))
   .map(eventNamed);
 // The lock file is on a local disk here: a network that is cut does not take it from a node.
 const isWithFile = ({ etcd, name }) => !etcd && name !== 'leader is cut off';
@@ -139,41 +142,19 @@ const ctdbVersion = (await runChecked('dpkg-query', asked)).replace(/^\d+:|[+-].
 const trials = readTrials(readFileSync(TRIALS, 'utf8')).filter((trial) => trial.version === version);
 console.log(profilesTable(trials));
 
-/** Rewrites a block of the page, if our lock was tried with each of the events in each of the profiles. */
-function writeBlock(name, rows, profiles, textOf) {
-  const used = rows.flatMap((row) =>
-    trials.filter(({ event, profile }) => event === row && profiles.includes(profile)),
-  );
-  const count = (row, column) =>
-    used.filter(({ kind, event, profile }) => kind === 'ours' && event === row && profile === column).length;
-  const rounds = Math.min(...rows.flatMap((row) => profiles.map((profile) => count(row, profile))));
-  if (rounds === 0) return;
+// The manual's table is rewritten if our lock was tried with each of its events.
+const used = trials.filter(({ event, profile }) => TABLE_EVENTS.includes(event) && profile === 'default');
+const rounds = Math.min(
+  ...TABLE_EVENTS.map((row) => used.filter(({ kind, event }) => kind === 'ours' && event === row).length),
+);
+if (rounds > 0) {
   const loads = used.map(({ load }) => Number(load));
-  const text = textOf(used, rounds, `${Math.min(...loads)} to ${Math.max(...loads)}`);
-  const block = new RegExp(`(?<=<!-- ${name} -->\\n)[^]*?(?=<!-- end -->)`);
-  writeFileSync(
-    PAGE,
-    readFileSync(PAGE, 'utf8').replace(block, () => text),
-  );
-}
-
-writeBlock('what users notice', TABLE_EVENTS, ['default'], (used, rounds, load) => {
+  const load = `${Math.min(...loads)} to ${Math.max(...loads)}`;
   const method = `Measured with version ${version} by \`npm run bench:ctdb\`: smbd and CTDB ${ctdbVersion} on three nodes, etcd ${etcdVersion(DEFAULT_RELEASE)} with
 three members, all on one machine with ${cpus().length} cores, at a load of ${load}.
 Clients of Samba write a record and read it back, five times a second. A pause is the time between
 two records; the table has ${rounds === 1 ? 'one trial of each event' : `the shortest and the longest of ${rounds} trials`}. *Nothing*: no pause reached 1 s. *Reconnect*: the
 client lost its connection and made a new one. That can also happen on another node, when CTDB moves addresses back.
 The run fails unless each acknowledged record is in the file afterwards, once and whole.`;
-  return pausesTable(used, method);
-});
-
-writeBlock(
-  'profiles',
-  PROFILE_TABLE_EVENTS,
-  Object.keys(PROFILES),
-  (used, rounds, load) => `${profilesTable(used)}
-
-Measured with version ${version} [as above](#what-users-notice), in ${rounds === 1 ? 'one trial' : `${rounds} trials`} on ${cpus().length} cores at a load of ${load}, by
-\`npm run bench:ctdb -- --events profiles --profiles default,fast --kinds ours,fcntl\`.
-`,
-);
+  writeBlock('what users notice', pausesTable(used, method));
+}

@@ -9,6 +9,14 @@ import { Scene } from './support/scene.ts';
 // What CTDB needs until it elects, plus what a busy machine adds.
 const LONGEST_PAUSE_S = 40;
 
+const FAILOVERS = [
+  'leader loses ctdbd',
+  'leader is stopped',
+  'leader is shut down',
+  'leader is cut off',
+  'helper is upgraded',
+];
+
 void describe('clients of smbd', () => {
   let scene;
 
@@ -20,7 +28,9 @@ void describe('clients of smbd', () => {
     await scene[Symbol.asyncDispose]();
   });
 
-  const events = SHORT ? ['etcd is silent', 'helper gets SIGKILL', 'leader dies'] : TABLE_EVENTS;
+  const events = SHORT
+    ? ['etcd is silent', 'helper gets SIGKILL', 'leader dies']
+    : [...TABLE_EVENTS, ...FAILOVERS];
   for (const event of events.map(eventNamed)) {
     void it(`find every record that was acknowledged, once and whole: ${event.name}`, async () => {
       const { seen } = await scene.play(event);

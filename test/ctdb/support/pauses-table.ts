@@ -1,3 +1,16 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+
+const PAGE = new URL('../../../docs/operations.md', import.meta.url);
+
+/** Rewrites a block of the manual. */
+export function writeBlock(name, text) {
+  const block = new RegExp(`(?<=<!-- ${name} -->\\n)[^]*?(?=<!-- end -->)`);
+  writeFileSync(
+    PAGE,
+    readFileSync(PAGE, 'utf8').replace(block, () => text),
+  );
+}
+
 /** The helpers that are compared. */
 export const KINDS = { ours: 'ctdb_etcd_lock', python: "Samba's Python helper", fcntl: 'lock file (fcntl)' };
 
@@ -9,29 +22,13 @@ const ROWS = {
   'etcd is upgraded': 'etcd is upgraded, member by member',
   'helper gets SIGKILL': "the leader's helper is killed",
   'leader dies': "the processes of the leader's node die",
-  'leader loses ctdbd': "the leader's ctdbd is killed",
-  'leader is stopped': '`ctdb stop` on the leader',
-  'leader is shut down': '`ctdb shutdown` on the leader',
-  'leader is cut off': "the leader's network is cut",
   'leader is paused': "the leader's node is paused for 20 s (virtual machine)",
   'other dies': 'the processes of another node die',
-  'helper is upgraded': 'CTDB is restarted node by node, with another helper',
   'leader dies while etcd is silent':
     "the processes of the leader's node die, and all of etcd is silent for 20 s",
 };
 
 export const TABLE_EVENTS = Object.keys(ROWS);
-
-/** The rows of the table that compares the timing profiles. */
-const PROFILE_ROWS = {
-  'lead is moved': '`handover`',
-  'leader is stopped by systemd': 'CTDB stops, with the drop-in',
-  'leader loses power': 'power loss',
-  'leader loses power with the raft leader': 'power loss, with the raft leader',
-  'leader hangs': 'ctdbd hangs for 55 s',
-};
-
-export const PROFILE_TABLE_EVENTS = Object.keys(PROFILE_ROWS);
 
 /** The columns of the table, and whom they are about. */
 const GROUPS = {
@@ -83,8 +80,13 @@ export function readTrials(text) {
 
 const SAW = ['nothing', 'pause', 'reconnect', 'error'];
 
+export function median(times) {
+  const sorted = times.toSorted((a, b) => a - b);
+  return (sorted[(sorted.length - 1) >> 1] + sorted[sorted.length >> 1]) / 2;
+}
+
 /** `2.1–3.4 s`, or one figure where they are the same. */
-function range(times) {
+export function range(times) {
   const sorted = times.map(Number).sort((a, b) => a - b);
   const [first, last] = [sorted[0], sorted.at(-1)].map((time) => time.toFixed(time < 10 ? 1 : 0));
   return first === last ? `${first} s` : `${first}–${last} s`;
@@ -108,7 +110,7 @@ function times(trials, seconds) {
   return parts.join(', or ');
 }
 
-const table = (head, rows) =>
+export const table = (head, rows) =>
   [head, head.map(() => '---'), ...rows].map((row) => `| ${row.join(' | ')} |`).join('\n');
 
 /** The tables of the documents. */
@@ -127,11 +129,7 @@ export function pausesTable(trials, method) {
   };
   const ours = events.map((event) => {
     const seen = of('ours', event);
-    return [
-      ROWS[event],
-      event === 'helper is upgraded' ? 'at its turn' : leader(seen),
-      ...Object.keys(GROUPS).map((group) => cell(seen, group)),
-    ];
+    return [ROWS[event], leader(seen), ...Object.keys(GROUPS).map((group) => cell(seen, group))];
   });
   const compared = events
     .filter((event) => others.some((kind) => kind !== 'ours' && of(kind, event).length > 0))
@@ -149,7 +147,7 @@ export function profilesTable(trials) {
   const titles = [...new Set(trials.map(titleOf))].sort();
   const longest = (trial) => Math.max(...Object.keys(GROUPS).map((group) => trial[`${group}S`] ?? 0));
   const rows = [...Map.groupBy(trials, ({ event }) => event)].map(([event, ofEvent]) => [
-    PROFILE_ROWS[event] ?? event,
+    event,
     ...titles.map((title) => {
       const seen = ofEvent.filter((trial) => titleOf(trial) === title);
       return times(seen, seen.filter(({ leaderS }) => leaderS !== 'none').map(longest)) || '–';
