@@ -7,8 +7,8 @@
 #   --short   fewer repetitions
 #   --jobs N  so many files at a time, each in namespaces of its own; 1 unless said otherwise, because the tests measure
 #             time, and three nodes with their etcd keep two cores busy at moments
-# CTDB_HELPER names another binary. CTDB_PROFILE=default and CTDB_LOCK=fcntl change the clusters of the fence's scenes, and
-# NODE_TEST_ARGS=--test-name-pattern=REGEX chooses among the tests.
+# CTDB_HELPER names another binary. CTDB_PROFILE=default, CTDB_LOCK=fcntl and CTDB_FENCE=no change the clusters of the
+# fence's scenes, and NODE_TEST_ARGS=--test-name-pattern=REGEX chooses among the tests.
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"

@@ -25,6 +25,7 @@ export class CtdbCluster {
   publicAddresses;
   clientMachine;
   witnessMachine;
+  #stranger;
   #directory;
 
   constructor(nodes, etcd, directory, files = {}) {
@@ -37,15 +38,17 @@ export class CtdbCluster {
     this.#directory = directory;
   }
 
-  /** Boots the nodes, without CTDB. With `files`, CTDB will run smbd on them. */
+  /** Boots the nodes, without CTDB. With `files`, CTDB will run smbd on them, and give each `addressesPerNode` public addresses. */
   static async boot(options = {}) {
-    const { release = 'bookworm', lock = 'ours', etcd, settings = {} } = options;
+    const { release = 'bookworm', lock = 'ours', etcd, settings = {}, addressesPerNode = 1 } = options;
     const directory = await temporaryDirectory('ctdb');
     const shared = join(directory, 'shared');
     await mkdir(join(shared, 'data'), { recursive: true });
     const subnet = nextSubnet();
     const addresses = Array.from({ length: options.nodes ?? 3 }, (_, pnn) => `${subnet}.${pnn + 1}`);
-    const publicAddresses = options.files ? addresses.map((_, pnn) => `${subnet}.${pnn + 101}`) : undefined;
+    const publicAddresses = options.files
+      ? Array.from({ length: addresses.length * addressesPerNode }, (_, index) => `${subnet}.${index + 101}`)
+      : undefined;
     const clientAddress = `${subnet}.100`;
     const lockOf = options.lockOf ?? (() => lock);
     const binaryOf = (pnn) => options.binaryOf?.(pnn) ?? OUR_BINARY;
@@ -71,6 +74,7 @@ export class CtdbCluster {
           addresses,
           publicAddresses,
           clientAddress,
+          root: options.root,
           tunables: options.tunables,
           leaderTimeoutS: options.leaderTimeoutS,
           clusterLock: options.lockStringOf?.(pnn) ?? (lock === 'fcntl' ? '/shared/lock' : etcdLock),
@@ -86,10 +90,11 @@ export class CtdbCluster {
     return new CtdbCluster(nodes, etcd, directory, { publicAddresses, clientMachine, witnessMachine });
   }
 
-  /** Boots the nodes, starts CTDB on all of them, and resolves when all are OK. */
+  /** Boots the nodes, calls `prepare` with the cluster, starts CTDB on all nodes, and resolves when all are OK. */
   static async start(options = {}) {
     const cluster = await CtdbCluster.boot(options);
     try {
+      await options.prepare?.(cluster);
       // Of two smbd that are the first of a cluster, each can take the other for another release, and end.
       const [first, ...others] = cluster.nodes;
       const later = options.files ? others : [];
@@ -110,6 +115,17 @@ export class CtdbCluster {
       });
     }
     return cluster;
+  }
+
+  /** Boots a machine, without CTDB, whose list of nodes has the cluster's and itself. The cluster's own list lacks it. */
+  async bootStranger() {
+    const { plan } = this.node(0);
+    const directory = join(this.#directory, 'stranger');
+    await mkdir(directory);
+    const addresses = [...plan.addresses, plan.addresses[0].replace(/\d+$/, '50')];
+    const cable = `node${(cables += 1)}`;
+    this.#stranger = await CtdbNode.boot({ ...plan, pnn: this.nodes.length, addresses, directory, cable });
+    return this.#stranger;
   }
 
   node(pnn) {
@@ -171,7 +187,7 @@ export class CtdbCluster {
 
   /** Pulls the plug on all nodes and removes their files. CTDB_LOGS names a directory in which their logs are kept. */
   async stop() {
-    const machines = [...this.nodes, this.clientMachine, this.witnessMachine];
+    const machines = [...this.nodes, this.clientMachine, this.witnessMachine, this.#stranger];
     await Promise.all(machines.map((machine) => machine?.powerOff()));
     if (process.env['CTDB_LOGS']) await this.keepLogs(process.env['CTDB_LOGS']);
     removeTemporaryDirectory(this.#directory);
@@ -180,7 +196,8 @@ export class CtdbCluster {
   /** Copies CTDB's logs into a directory, and resolves to a pattern of their names. */
   async keepLogs(directory) {
     const nameOf = (pnn) => join(directory, `${basename(this.#directory)}-node${pnn}.log`);
-    for (const { pnn, log } of this.nodes) if (existsSync(log.file)) await cp(log.file, nameOf(pnn));
+    for (const { pnn, log } of this.nodes.concat(this.#stranger ?? []))
+      if (existsSync(log.file)) await cp(log.file, nameOf(pnn));
     return nameOf('*');
   }
 

@@ -5,6 +5,8 @@ import { waitFor } from '../../support/wait.ts';
 export const FENCED = /^Fencing this node.*\[(fence-[a-z-]+)\]$/;
 /** ctdbd has acted on a ban. */
 export const BANNED = /^Banning this node/;
+/** ctdbd has acted on a ban or on `ctdb stop`. */
+export const INACTIVE = /^Making node INACTIVE/;
 /** CTDB's own ban, of RecoveryBanPeriod. */
 export const LONG_BAN = /^Banning this node for 300 seconds/;
 /** From here on, smbd takes the other node's opens for stale. */

@@ -8,7 +8,18 @@ const ETCD = {
 };
 
 const DROP = ['--jump', 'DROP'];
-const RESET = ['--protocol', 'tcp', '--jump', 'REJECT', '--reject-with', 'tcp-reset'];
+// The resets of the other end have to pass.
+const RESET = [
+  '--protocol',
+  'tcp',
+  '--tcp-flags',
+  'RST',
+  'NONE',
+  '--jump',
+  'REJECT',
+  '--reject-with',
+  'tcp-reset',
+];
 
 /**
  * Faults between the machines of a cluster. Packets are dropped on arrival, so the sender backs off as on a real network. A packet

@@ -87,7 +87,7 @@ ${isOld || plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.l
     await writeFile(join(plan.directory, 'smb.conf'), SMB_CONF);
     if (plan.publicAddresses !== undefined) {
       const lines = plan.publicAddresses.map((address) => `${address}/16 eth0\n`);
-      await writeFile(join(plan.directory, 'etc/public_addresses'), lines.join(''));
+      if (lines.length > 0) await writeFile(join(plan.directory, 'etc/public_addresses'), lines.join(''));
       // As `ctdb event script enable legacy 50.samba` does: CTDB starts smbd and watches it.
       const script = 'events/legacy/50.samba.script';
       await symlink(join('/usr/share/ctdb', script), join(plan.directory, 'etc', script));
@@ -153,6 +153,16 @@ ${isOld || plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.l
     return this.#inNetwork('iptables', '--wait', ...args);
   }
 
+  /** Runs `ip` in the node's network; rejects unless it succeeds. */
+  ip(...args) {
+    return this.#inNetwork('ip', ...args);
+  }
+
+  /** Sets a parameter of the node's network, such as `ipv4.tcp_retries2`. */
+  sysctl(name, value) {
+    return this.#inNetwork('sysctl', '--write', `net.${name}=${value}`);
+  }
+
   /** Sends what is meant for `address` to `node` from now on, whatever ARP says. */
   async pinNeighbor(address, node) {
     const [{ address: mac }] = JSON.parse(await node.#inNetwork('ip', '-json', 'link', 'show', 'eth0'));
@@ -160,9 +170,13 @@ ${isOld || plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.l
   }
 
   /** The public addresses that the node's kernel has. */
-  async publicAddresses() {
-    const listed = await this.#inNetwork('ip', '-oneline', 'address');
-    return this.plan.publicAddresses.filter((address) => listed.includes(` ${address}/`));
+  publicAddresses() {
+    return this.addressesAmong(this.plan.publicAddresses);
+  }
+
+  async addressesAmong(addresses) {
+    const listed = await this.ip('-oneline', 'address');
+    return addresses.filter((address) => listed.includes(` ${address}/`));
   }
 
   #inNetwork(...command) {

@@ -1,6 +1,6 @@
 /** Arguments of `Trial.play` that several scenes and the soak use. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { GIVEN_UP } from './log.ts';
+import { GIVEN_UP, INACTIVE } from './log.ts';
 
 // Which node has a file's record in CTDB depends on a hash, so a single pair often shows nothing.
 const PAIRS_OF_HALF_CUT = 5;
@@ -49,3 +49,79 @@ export const withMemberOf = (trial, node, script) => ({
     trial.hang(trial.etcd.member(node.pnn));
   },
 });
+
+/** The script in which `begin` makes a node inactive, and the commands `ends` of `ctdb` bring it back. */
+export function inactive(trial, node, begin, ends) {
+  const [rivalOn] = [trial.leader, trial.other].filter((one) => one !== node);
+  const fault = async () => {
+    for (const end of ends) trial.defer(() => tell(node, end));
+    // The rivals ask from this moment on, while a command still waits for the recovery.
+    const isInactive = trial.awaitLine(INACTIVE, [node]).then(() => trial.witnesses.startRivals());
+    await Promise.all([begin(), isInactive]);
+  };
+  const bystanders = trial.ctdb.others(node).map((one) => trial.plansOf(one)[0]);
+  return { lost: [node], plans: [...trial.plansOf(node, rivalOn), ...bystanders], fault };
+}
+
+/** A command of `ctdb` that takes effect at once. The tool then waits for a takeover run, which can be put off or fail. */
+export const tell = (node, ...words) => node.run('ctdb', ['-T', '2', ...words]);
+
+export const stopped = (trial, node) => inactive(trial, node, () => tell(node, 'stop'), ['continue']);
+
+export const banned = (trial, node) => inactive(trial, node, () => tell(node, 'ban', '600'), ['unban']);
+
+/** The whole machine stands still, as for a snapshot: it does not even acknowledge packets. */
+export const stunned = (trial, node) => ({
+  lost: [node],
+  fault: async () => {
+    await node.cable.cut();
+    trial.pause(node);
+    trial.defer(() => node.cable.mend());
+  },
+});
+
+/** A node is paused until `sleeps` resolves, and wakes without the other nodes and etcd. The script notes `wokeAtMs`. */
+export function pausedAndCutOff(trial, node, sleeps) {
+  let wake;
+  const script = {
+    lost: [node],
+    fault: async () => {
+      wake = trial.pause(node);
+      await trial.network.cut(node, 'nodes', 'etcd');
+    },
+    lasts: async () => {
+      await sleeps();
+      script.wokeAtMs = Date.now();
+      wake();
+      await trial.untilTakenOver([node]);
+    },
+  };
+  return script;
+}
+
+/** The pause lasts until rivals write the node's files. */
+export function oversleeps(trial, node) {
+  const isWritten = ({ witness, rival }) => witness.node !== node || rival.records.length >= 10;
+  return pausedAndCutOff(trial, node, () => trial.witnesses.until('the rivals write', isWritten, 90_000));
+}
+
+/** A firewall answers with resets for 0.7 s. CTDB gives the node up at once, and can have it back a second later. */
+export const briefResets = (trial, node) => ({
+  lost: [node],
+  fault: () => trial.network.reset(node, 'nodes'),
+  lasts: async () => {
+    await delay(700);
+    await trial.network.heal();
+    await trial.awaitLine(GIVEN_UP);
+    await delay(3 * AFTERMATH_MS);
+  },
+});
+
+/** For how long two nodes served one file: from a rival's grant, or from `wokeAtMs`, to its witness's last write. */
+export const windowMsOf = ({ outcomes }, { wokeAtMs = 0 } = {}) =>
+  Math.max(
+    0,
+    ...outcomes.flatMap(({ witness, rival, gapMs }) =>
+      gapMs < 0 ? witness.records.at(-1).atMs - Math.max(rival.grantedMs, wokeAtMs) : [],
+    ),
+  );

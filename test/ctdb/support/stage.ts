@@ -1,6 +1,6 @@
 /**
- * Declares scenes: tests in which a `Trial` is played. CTDB_PROFILE (fast, default), CTDB_LOCK (ours, fcntl) and CTDB_HELPER (a
- * binary) choose what they run on, unless a stage says otherwise.
+ * Declares scenes: tests in which a `Trial` is played. CTDB_PROFILE (fast, default), CTDB_LOCK (ours, fcntl), CTDB_FENCE (yes,
+ * no) and CTDB_HELPER (a binary) choose what they run on, unless a stage says otherwise.
  */
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
@@ -27,7 +27,9 @@ export function stage(title, options, declare) {
     const lock = process.env['CTDB_LOCK'] ?? 'ours';
     // As the quick start has it: the helper need not ask testparm.
     const lockArguments = '--name FSCLUSTER';
-    return Bed.make({ ...optionsOf(profile), lock, lockArguments, files: true, clients: false, ...rest });
+    const all = { ...optionsOf(profile), lock, lockArguments, files: true, clients: false, ...rest };
+    if (process.env['CTDB_FENCE']) all.settings.fence = process.env['CTDB_FENCE'];
+    return Bed.make(all);
   };
 
   const scene = (name, body) =>

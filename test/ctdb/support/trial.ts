@@ -1,4 +1,6 @@
 /** A fault in a cluster with smbd, judged by what its clients see. */
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../../support/wait.ts';
 import { Judge } from './judge.ts';
@@ -19,6 +21,10 @@ const BACK_MS = 90_000;
 export const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
 
 const sum = (list, name) => list.reduce((total, one) => total + one[name], 0);
+
+/** CTDB may move a public address away from any node, and end its sessions. It ends no others. */
+const isCutShort = ({ witness: { node, address, endedMs } }) =>
+  address === node.address && endedMs !== undefined;
 
 export class Trial {
   ctdb;
@@ -59,6 +65,26 @@ export class Trial {
     this.defer(() => sendSignal(pid, 'SIGCONT'));
   }
 
+  /** Stops all processes of a node, whose kernel goes on. Returns the function that wakes them, as the end of the fault does. */
+  pause(node) {
+    const signalAll = (signal) => node.processes().forEach(({ pid }) => sendSignal(pid, signal));
+    // Twice, for a process that was forked meanwhile.
+    signalAll('SIGSTOP');
+    signalAll('SIGSTOP');
+    const wake = () => signalAll('SIGCONT');
+    this.defer(wake);
+    return wake;
+  }
+
+  /** Until the end of the fault, the node runs a shell command at some of CTDB's events, such as `monitor|releaseip`. */
+  async onEvents(node, events, command) {
+    const file = join(node.plan.directory, 'etc/events/legacy/02.trouble.script');
+    await writeFile(file, `#!/bin/sh\ncase $1 in ${events}) ${command} ;; esac\n`, { mode: 0o755 });
+    const remove = () => rm(file, { force: true });
+    this.defer(remove);
+    return remove;
+  }
+
   /** A node loses its power: no connection is reset, and it comes back without public addresses. */
   async powerOff(node) {
     await node.cable.cut();
@@ -76,9 +102,9 @@ export class Trial {
     return this.judge.awaitLine(pattern, nodes, TAKEOVER_MS);
   }
 
-  /** Witnesses at both addresses of `node`, with rivals on `rivalOn`. */
+  /** Witnesses at the node's own address and at its public ones, with rivals on `rivalOn`. */
   plansOf(node, rivalOn) {
-    return [node.address, this.#homes.get(node)].map((address) => ({ node, address, rivalOn }));
+    return [node.address, ...this.#homes.get(node)].map((address) => ({ node, address, rivalOn }));
   }
 
   /** Resolves when rivals write the files of `nodes`, and the witnesses there have ended or were watched for long enough. */
@@ -93,7 +119,7 @@ export class Trial {
 
   /**
    * Lets a fault happen and end. Resolves to its `figures` in words, its `faults` as `{ kind, text }`, the witnesses' `outcomes`,
-   * and the `gaps` among these of the nodes that were lost or stopped.
+   * the `gaps` among these of the nodes that were lost or stopped, and `fromMs`, when it began.
    * @param lost the nodes whose files the others have to grant. By default the fault lasts until they do
    * @param mayStop the nodes that may stop serving; by default `lost`
    * @param fault begins it
@@ -119,7 +145,6 @@ export class Trial {
     await this.end();
     await attempt('not back', () => this.#untilBack());
     const backMs = Date.now();
-    // CTDB may move a public address away from any node, and end its sessions.
     const isSpared = ({ node, address }) => !mayStop.includes(node) && address === node.address;
     const isDecided = ({ witness, rests }) =>
       rests || !isSpared(witness) || witness.endedMs !== undefined || witness.records.at(-1).atMs > backMs;
@@ -145,13 +170,14 @@ export class Trial {
       return `node ${node.pnn} stops after ${seconds(Math.min(atMs, ...ends) - fromMs)} [${id}]`;
     };
     const figures = [
-      ...stops.map(stopOf),
+      ...new Set(stops.map(stopOf)),
       ...(gaps.length === 0 ? [] : [`${seconds(Math.min(...gaps))} from last write to grant`]),
       `${sum(outcomes, 'lost')} of ${sum(outcomes, 'acknowledged')} records lost`,
+      `${outcomes.filter(isCutShort).length} sessions at the nodes' own addresses ended`,
       `fault of ${seconds(endMs - fromMs)}`,
       ...(faults.some(({ kind }) => kind === 'not back') ? [] : [`back after ${seconds(backMs - endMs)}`]),
     ].join('; ');
-    return { figures, faults, outcomes, gaps };
+    return { figures, faults, outcomes, gaps, fromMs };
   }
 
   /** Ends the fault. */
@@ -193,10 +219,11 @@ export class Trial {
     for (;;) {
       this.leader = await ctdb.allOk(ctdb.nodes, { unban: true, withinMs: Math.max(0, endMs - Date.now()) });
       const addresses = await Promise.all(ctdb.nodes.map((node) => node.publicAddresses()));
-      this.#homes = new Map(ctdb.nodes.map((node, pnn) => [node, addresses[pnn][0]]));
+      this.#homes = new Map(ctdb.nodes.map((node, pnn) => [node, addresses[pnn]]));
+      const { length: count } = ctdb.publicAddresses;
       if (
-        addresses.every(({ length }) => length === 1) &&
-        new Set(addresses.flat()).size === addresses.length
+        addresses.every(({ length }) => length === count / ctdb.nodes.length) &&
+        new Set(addresses.flat()).size === count
       )
         return;
       if (Date.now() > endMs)
