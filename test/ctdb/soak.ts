@@ -8,7 +8,7 @@ import { claimsOf, pauses } from './support/claims.ts';
 import { canMeet, EVENTS, together } from './support/events.ts';
 import { burden } from './support/load.ts';
 import { FENCED, LONG_BAN } from './support/log.ts';
-import { keepaliveOf, NOTHING, PARTITIONS, RESETS } from './support/partition.ts';
+import { keepaliveOf, NOTHING, PARTITIONS, WINDOWS } from './support/partition.ts';
 import { Scene } from './support/scene.ts';
 
 // Lets random things happen to a CTDB cluster and its etcd for as long as told, also two at once, while clients write files. Looks
@@ -23,7 +23,7 @@ const { values } = parseArgs({
     lock: { type: 'string', default: 'ours' },
     profile: { type: 'string', default: 'default' },
     load: { type: 'string', default: '0' },
-    resets: { type: 'string', default: '3' },
+    windows: { type: 'string', default: '1' },
     only: { type: 'string' },
     help: { type: 'boolean', default: false },
   },
@@ -33,22 +33,22 @@ if (values.help) {
   --minutes N     10 by default
   --profile NAME  default or fast
   --lock KIND     ours or fcntl
-  --only EVENT    no other event; "nothing" for none at all
+  --only EVENT    no other event; several with commas between them; "nothing" for none at all
   --load N        runs so many busy processes beside the cluster
-  --resets N      cuts by TCP resets at the end, which are reported and not judged; 3 by default, none with --only
+  --windows N     rounds of TCP resets and long pauses at the end, which are reported and not judged; 1 by default, none with --only
   --seed N
   --logs DIR      where CTDB's logs are kept after a fault`);
   process.exit(0);
 }
 const ALL = [...EVENTS, ...PARTITIONS].filter(({ etcd }) => !etcd || values.lock === 'ours');
-const only = [...ALL, NOTHING].find(({ name }) => name === values.only);
-if (only?.name !== values.only || !['ours', 'fcntl'].includes(values.lock)) {
+const only = values.only?.split(',').map((wanted) => [...ALL, NOTHING].find(({ name }) => name === wanted));
+if (only?.includes(undefined) || !['ours', 'fcntl'].includes(values.lock)) {
   console.error(
     `--lock takes ours or fcntl, and --only one of: ${[...ALL, NOTHING].map(({ name }) => name).join(', ')}`,
   );
   process.exit(2);
 }
-const [minutes, load, resets] = ['minutes', 'load', 'resets'].map((name) => {
+const [minutes, load, windows] = ['minutes', 'load', 'windows'].map((name) => {
   if (/^\d+(\.\d+)?$/.test(values[name])) return Number(values[name]);
   console.error(`--${name} is "${values[name]}", want a number`);
   return process.exit(2);
@@ -153,7 +153,7 @@ async function isCured() {
 
 while (Date.now() < endMs) {
   await delay(500 + random(4_000));
-  const event = only ?? nextEvent();
+  const event = only?.[deeds.length % only.length] ?? nextEvent();
   const seconds = drawSeconds(event);
   const deed = { ...event, fromMs: Date.now(), toMs: Infinity };
   deeds.push(deed);
@@ -216,11 +216,11 @@ for (const { pnn, log } of ctdb.nodes)
     faults.push(`node ${pnn} at ${clock(atMs)}, after "${deed?.name ?? 'the start'}": ${text}`);
   }
 
-/** A node may stop when it was out of reach itself, when etcd was gone together with another node, or when both others were. */
+/** A node may stop when it was out of reach, stopped or banned itself, when etcd was gone together with another node, or when both others were. */
 function explainsStop({ name, hit = [], isWatched }, node, id) {
   // Its trial has judged that.
   if (isWatched) return true;
-  if (hit.includes(node) && /is cut off|is paused|ctdbd frozen/.test(name)) return true;
+  if (hit.includes(node) && /is cut off|is paused|ctdbd frozen|is stopped|is banned/.test(name)) return true;
   if (id === 'fence-no-lock') return hit.length === 2;
   return id === 'fence-no-etcd' && hit.length > 0 && /etcd (dies|is silent)/.test(name);
 }
@@ -269,11 +269,11 @@ if (faults.length > 0) {
 process.exitCode = faults.length === 0 ? 0 : 1;
 
 // They come last, because the other clients can lose records too.
-for (let round = 0; round < (only === undefined ? resets : 0); round += 1) {
-  await scene.calm();
-  const { outcomes: ofResets } = await RESETS.run(scene, Infinity);
-  const windowMs = Math.max(0, ...ofResets.map(({ gapMs = 0 }) => -gapMs));
-  console.log(
-    `a cut by TCP resets: a file was granted twice for ${(windowMs / 1000).toFixed(1)} s, ${sum(ofResets, 'lost')} records lost`,
-  );
-}
+for (let round = 0; round < (only === undefined ? windows : 0); round += 1)
+  for (const { name, run } of WINDOWS) {
+    await scene.calm();
+    const { windowMs, outcomes: ofWindow } = await run(scene);
+    console.log(
+      `${name}: both sides served for ${(windowMs / 1000).toFixed(1)} s, ${sum(ofWindow, 'lost')} records lost`,
+    );
+  }

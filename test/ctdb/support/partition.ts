@@ -1,6 +1,6 @@
-/** The events (events.ts) of the soak that witnesses and rivals watch: cuts, half cuts and hangs, of any length. */
+/** The events (events.ts) of the soak that witnesses and rivals watch: cuts, half cuts, hangs, stuns, stops and bans, of any length. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { halfCut } from './scripts.ts';
+import { banned, briefResets, halfCut, oversleeps, stopped, stunned, windowMsOf } from './scripts.ts';
 import { Trial } from './trial.ts';
 
 // Beyond CTDB's keepalive: an election, and the recovery of the other side.
@@ -21,14 +21,14 @@ export const keepaliveOf = ({ plan: { tunables } }) => tunables.KeepaliveInterva
 
 /**
  * An event whose script (scripts.ts) comes from `scriptOf(trial, scene, lengthMs)`. Its `run` resolves to the trial's result.
- * `secondsOf(ctdb)` is its greatest length.
+ * `secondsOf(ctdb)` is its greatest length. One that `asks` CTDB for a stop ends sessions however short it is.
  */
 function watched(name, fields, scriptOf) {
   const run = async (scene, seconds) => {
     const trial = await Trial.begin(scene.bed);
     const lengthMs = seconds * 1_000;
     const script = { lasts: () => delay(lengthMs), ...scriptOf(trial, scene, lengthMs) };
-    if (seconds < keepaliveOf(trial.leader) * HARMLESS_SHARE) script.mayStop = [];
+    if (!fields.asks && seconds < keepaliveOf(trial.leader) * HARMLESS_SHARE) script.mayStop = [];
     return trial.play(script);
   };
   return { name, isWatched: true, secondsOf: (ctdb) => keepaliveOf(ctdb.node(0)) + BEYOND_S, ...fields, run };
@@ -91,18 +91,57 @@ const hangOf = (role) =>
     }),
   );
 
+// A machine that stands still until CTDB gives it up loses writes, whatever runs on it (docs/safety.md).
+const longestStunS = (ctdb) => keepaliveOf(ctdb.node(0)) - 2;
+
+const stunOf = (role) =>
+  watched(
+    `${role} is stunned`,
+    { hits: [role], moves: role === 'leader', secondsOf: longestStunS },
+    (trial, { [role]: node, deaths }, lengthMs) => ({
+      ...stunned(trial, node),
+      lasts: async () => {
+        const death = { pnn: node.pnn, atMs: Date.now() };
+        deaths.push(death);
+        await delay(lengthMs);
+        await trial.end();
+        death.wokeAtMs = Date.now();
+        // TCP's backoff can double the silence.
+        await delay(lengthMs / 2);
+      },
+    }),
+  );
+
+const commandsOf = (role) =>
+  Object.entries({ stop: stopped, ban: banned }).map(([command, scriptOf]) =>
+    watched(
+      `${role} gets ctdb ${command}`,
+      { hits: [role], moves: role === 'leader', asks: true, secondsOf: () => BEYOND_S },
+      (trial, scene) => scriptOf(trial, scene[role]),
+    ),
+  );
+
 export const PARTITIONS = [
   ...ROLES.flatMap((role) => NETWORK_SETS.map((set) => cutOf(role, set))),
   ...ROLES.flatMap((role) => [halfCutOf(role, 'third'), oneWayOf(role, 'third'), hangOf(role)]),
   oneWayOf('other', 'leader'),
+  ...ROLES.flatMap((role) => [stunOf(role), ...commandsOf(role)]),
 ];
 
 /** No fault at all, so nobody may stop. */
 export const NOTHING = watched('nothing', { secondsOf: () => 60 }, () => ({ fault: () => undefined }));
 
-/** CTDB gives a node up at once when a firewall answers with resets, so no fence can be ahead of it. */
-export const RESETS = watched('other gets resets', {}, (trial, { other }) => ({
-  lost: [other],
-  fault: () => trial.network.reset(other, 'nodes'),
-  lasts: () => trial.untilTakenOver([other]),
+/** The faults that no fence can be ahead of (docs/safety.md). Each resolves to the `windowMs`, and the witnesses' `outcomes`. */
+export const WINDOWS = Object.entries({
+  'a cut by TCP resets': (trial, node) => ({ lost: [node], fault: () => trial.network.reset(node, 'nodes') }),
+  'TCP resets for 0.7 s': briefResets,
+  'a pause beyond the keepalive': oversleeps,
+}).map(([name, scriptOf]) => ({
+  name,
+  run: async ({ bed, other }) => {
+    const trial = await Trial.begin(bed);
+    const script = scriptOf(trial, other);
+    const result = await trial.play(script);
+    return { ...result, windowMs: windowMsOf(result, script) };
+  },
 }));
