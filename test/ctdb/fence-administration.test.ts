@@ -1,11 +1,11 @@
 // The fence beside what an administrator does: settings, bans, other servers on the node, and `handover`.
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { appendFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { appendFile, copyFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { RELEASES } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
-import { HELPER } from './support/cluster.ts';
 import { SECOND_PORT } from './support/node.ts';
 import { followerIsCutOff, stopsOf } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
@@ -168,12 +168,17 @@ stage('the fence and the administrator', {}, (scene) => {
   );
 
   scene.long(
-    'the cluster gets a leader when the target of a handover crashes in the election',
+    'the cluster gets a leader when the target of a handover of 1.3.0 crashes in the election',
     async (trial, play, test) => {
       const { leader, other: target, third } = trial;
+      // That release turns the leader role of the other nodes off meanwhile.
+      const old = await RELEASES.find(({ version }) => version === '1.3.0').build();
+      await copyFile(old, join(trial.ctdb.shared, 'ctdb_etcd_lock'));
       const fault = async () => {
         // It dies with its node.
-        target.run(HELPER, ['handover', '--to', String(target.pnn)], 30_000).catch(() => undefined);
+        target
+          .run('/shared/ctdb_etcd_lock', ['handover', '--to', String(target.pnn)], 30_000)
+          .catch(() => undefined);
         await trial.awaitLine(/^Releasing cluster lock/, [leader]);
         await trial.powerOff(target);
       };

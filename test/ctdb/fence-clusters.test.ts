@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PREVIOUS } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_2 } from '../support/previous-release.ts';
 import { HELPER } from './support/cluster.ts';
 import { OUR_BINARY } from './support/node.ts';
 import { followerIsCutOff, halfCut, leaderIsCutOff, stopsOf, withMemberOf } from './support/scripts.ts';
@@ -59,10 +59,12 @@ stage('with five nodes', { nodes: 5 }, (scene) => {
 });
 
 // Node 0 starts first, and so leads.
-const withPrevious = (isPrevious, options) => async () => {
-  const previous = await PREVIOUS.build();
-  return { binaryOf: (pnn) => (isPrevious(pnn) ? previous : OUR_BINARY), ...options };
-};
+const withPrevious =
+  (isPrevious, { from = PREVIOUS, ...options } = {}) =>
+  async () => {
+    const previous = await from.build();
+    return { binaryOf: (pnn) => (isPrevious(pnn) ? previous : OUR_BINARY), ...options };
+  };
 
 stage(
   'beside a leader of the previous release',
@@ -90,13 +92,13 @@ stage(
     }),
 );
 
-// Until the next recovery, the old holder starts the fence only when it has lost the lock. For the fast profile that is too late.
+// Until the next recovery, a holder of 1.2.0 starts the fence only when it has lost the lock. For the fast profile that is too late.
 stage(
   'after an upgrade without a restart',
-  withPrevious(() => true, { profile: process.env['CTDB_PROFILE'] ?? 'default' }),
+  withPrevious(() => true, { from: RELEASE_1_2, profile: process.env['CTDB_PROFILE'] ?? 'default' }),
   (scene) =>
     scene.long(
-      'the leader, whose holder is of the previous release, loses the nodes and etcd',
+      'the leader, whose holder is of release 1.2.0, loses the nodes and etcd',
       async (trial, play) => {
         const { ctdb, leader } = trial;
         await copyFile(OUR_BINARY, join(ctdb.shared, 'upgrade'));
