@@ -117,8 +117,8 @@ export class ModelNode {
             other.send(this.pnn, () => this.#fence === fence && onAnswer(ms));
           }),
         ),
-      callElection: () => this.#local.push(() => this.recoverd.onBroadcast(undefined)),
-      resign: () => this.#local.push(() => this.recoverd.resign()),
+      callElection: () => this.#local.push(() => world.ignoresCalls || this.recoverd.onBroadcast(undefined)),
+      resign: () => this.#local.push(() => world.ignoresCalls || this.recoverd.resign()),
       send: (to, note) =>
         this.#local.push(() => {
           // CTDB can deliver such a note over its next connection, and the node that gets it would stop.

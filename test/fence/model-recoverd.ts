@@ -82,7 +82,7 @@ export class ModelRecoverd {
     const { etcd } = this.#world;
     if (this.holder === undefined) return;
     if (!isKilled && this.#node.reachesEtcd && etcd.hasQuorum && etcd.lock === this.holder.lock)
-      [etcd.lock, this.#isCalling] = [undefined, true];
+      [etcd.lock, this.#isCalling] = [undefined, !this.#world.ignoresCalls];
     this.holder = undefined;
     this.#hasLostLock = true;
     this.#world.note(`node ${this.#node.pnn} has lost the lock`);

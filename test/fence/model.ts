@@ -21,6 +21,8 @@ export class Model {
 
   hasAddresses = true;
   cachesWrites = false;
+  /** CTDB ignores the messages that only save time. */
+  ignoresCalls = false;
   /** The holder's record names no node, as that of an earlier release may not. */
   isNameless = false;
   /** For how long a ban takes to release the addresses. */

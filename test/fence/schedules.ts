@@ -21,6 +21,7 @@ function modelOf(seed, isTracing, given = {}) {
     hasAddresses: random.chance(0.7),
     releaseMs: random.pick([0, 0, 1_500, 12_000]),
     cachesWrites: random.chance(0.2),
+    ignoresCalls: random.chance(0.25),
     ...given.site,
   };
   const options = { size, profile, leader: random.integer(0, size - 1), seed: random.bits(), ...given, site };
@@ -240,6 +241,7 @@ const DEPARTURES = {
     const isLeader = node === leaderOf(model);
     model.excusedUntilMs = model.nowMs + Math.min(ms + WINDOW_MS.back, WINDOW_MS.reset);
     for (const other of others) model.reset(node, other, ms);
+    leaderOf(model).recoverd.defer(model.random.pick([0, 1])); // it looks once a second
     return (isLeader ? others : [node]).map(({ pnn }) => pnn);
   },
   'the connection of two nodes is reset': (model, node) => {
@@ -266,7 +268,10 @@ const DEPARTURES = {
   'a node is paused for any time, and its network may stay away': (model, node) => {
     const isLeader = node === leaderOf(model);
     if (model.random.chance(0.5)) isolate(model, node);
-    pause(model, node, model.random.between(0, 3 * model.deadMs));
+    const ms = model.random.between(0, 3 * model.deadMs);
+    const refusesUntilMs = model.nowMs + ms + model.random.pick([0, 10_000]);
+    for (const { pnn } of othersOf(model, node)) model.network.refuse(node.pnn, pnn, refusesUntilMs);
+    pause(model, node, ms);
     settle(model);
     if (isLeader) model.longBanned.delete(node.pnn); // CTDB's own answer to a leader that has lost the lock
     // A holder that wakes in time renews, and so keeps the other side stopped.
@@ -307,7 +312,11 @@ const DEPARTURES = {
     site: () => ({ isNameless: true }),
     play: (model) => {
       const leader = leaderOf(model);
-      isolate(model, leader);
+      if (model.random.chance(0.5)) isolate(model, leader);
+      else {
+        model.excusedUntilMs = model.nowMs + WINDOW_MS.reset;
+        for (const other of othersOf(model, leader)) model.reset(leader, other, 20_000);
+      }
       return othersOf(model, leader).map(({ pnn }) => pnn);
     },
   },
