@@ -74,9 +74,10 @@ function stepsFor(node: Node, old: Node | undefined): string[] {
         ];
   if (old !== undefined && old.address !== node.address)
     return [
-      ...(node.runsEtcd ? [`${name} has a new address: join it first, with --replace`] : []),
+      `${name} has a new address: join it first`,
+      ...(node.runsEtcd ? [`only if ${name} has joined with ${old.address} before: add --replace`] : []),
       ...(node.runsCtdb
-        ? [`with CTDB stopped everywhere, correct the address of ${name} in each nodes file`]
+        ? [`only if CTDB's nodes file has ${old.address}: correct it on each node, with CTDB stopped on all`]
         : []),
     ];
   if (!node.runsEtcd || old?.runsEtcd === true) return [];
