@@ -30,28 +30,35 @@ Description=etcd member for the CTDB cluster lock
 Documentation=man:ctdb_etcd_lock(8)
 Wants=network-online.target
 After=network-online.target time-sync.target
+RequiresMountsFor=${STATE_DIRECTORY}
 StartLimitIntervalSec=0
 
 [Service]
 # With Type=notify, the boot would wait for a quorum.
 Type=simple
-User=${SERVICE}
 EnvironmentFile=${FILES.settings}
 EnvironmentFile=-${FILES.bootstrap}
 EnvironmentFile=-${FILES.localSettings}
-ExecStart=${program.path}
+# With User=, systemd would ask every name service for the user's groups. winbindd waits for CTDB, and CTDB for this member.
+Environment=_NO_WINBINDD=1
+ExecStartPre=+install -d -m 700 ${STATE_DIRECTORY}
+ExecStartPre=+chown -R ${SERVICE}:${SERVICE} ${STATE_DIRECTORY}/
+ExecStart=setpriv --reuid=${SERVICE} --regid=${SERVICE} --clear-groups ${program.path}
 # etcd exits if the address of the node is not there yet.
 Restart=always
 RestartSec=2
-StateDirectory=${SERVICE}
-StateDirectoryMode=0700
 LimitNOFILE=65536
 NoNewPrivileges=yes
 ProtectSystem=strict
+ReadWritePaths=${STATE_DIRECTORY}
 
 [Install]
 WantedBy=multi-user.target
 `;
+
+/** The etcd that a unit of this release or an earlier one runs. */
+export const programIn = (unit: Buffer | undefined): string | undefined =>
+  /^ExecStart=(?:setpriv .*--clear-groups )?(.+)$/m.exec(unit?.toString() ?? '')?.[1];
 
 // etcd 3.6 has both names, and 3.7 only the short one.
 const anySourceText = ({ minor }: EtcdProgram): string =>

@@ -6,7 +6,7 @@ import { SetupError, systemReason } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import { outputOf } from '../../ctdb/tool.ts';
 import { FILES } from '../../setup/layout.ts';
-import type { EtcdProgram } from '../../setup/member-files.ts';
+import { type EtcdProgram, programIn } from '../../setup/member-files.ts';
 import { readIfPresent } from '../../setup/plan.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
@@ -24,7 +24,7 @@ const unusable = (message: string): SetupError =>
 export async function findEtcd(given: string | undefined, run: RunCommand): Promise<EtcdProgram> {
   const found =
     given ??
-    /^ExecStart=(.+)$/m.exec((await readIfPresent(FILES.unit))?.toString() ?? '')?.[1] ??
+    programIn(await readIfPresent(FILES.unit)) ??
     outputOf(await run('sh', ['-c', 'command -v etcd'], COMMAND_TIMEOUT_MS));
   if (found === undefined) throw unusable('etcd is not installed');
   const path = resolve(found);
