@@ -11,9 +11,12 @@ import { type ProfileName, PROFILES } from '../ctdb/profiles.ts';
 
 export const CLIENT_PORT = 2379;
 export const PEER_PORT = 2380;
+export const CTDB_PORT = 4379;
 
 /** The common name of every member's certificate. Members accept no other from a peer, so a client cannot pose as one. */
 export const MEMBER_CN = 'ctdb-etcd-member';
+
+export const CA_CN = 'ctdb-etcd CA';
 
 export interface Node {
   readonly name: string;
@@ -33,6 +36,8 @@ export interface Cluster {
   readonly profile: ProfileName;
   /** How many runs of `init` had --profile. After each, the profile replaces values that a site has set, once. */
   readonly profileCount: number;
+  /** Counts the runs of `init`, and so orders their bundles. 0 up to release 1.3. */
+  readonly serial: number;
   /** etcd's --initial-cluster-token. It is random, so that a later cluster on the same addresses has another ID. */
   readonly token: string;
   /** A decimal uint64. It follows from the first members, and stays when members come and go. */

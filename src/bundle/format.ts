@@ -36,7 +36,8 @@ export interface Bundle {
 
 const LATEST_FORMAT = 2;
 /** The keys in the order in which they are written and summed. */
-const KEYS = 'format name profile profileCount token id caFingerprint nodes node ca client member'.split(' ');
+const KEYS =
+  'format name profile profileCount token id caFingerprint nodes node ca client member serial'.split(' ');
 // A bundle for three nodes has 3 KiB.
 const LARGEST_FILE_BYTES = 65_536;
 
@@ -59,7 +60,7 @@ const leastCountOf = (profile: string): number => (profile === 'default' ? 0 : 1
 
 /** The text of a file that describes the cluster, and has `more` fields. */
 export function formatCluster(cluster: Cluster, more: object = {}): string {
-  const { name, profile, profileCount, token, id, caFingerprint, nodes } = cluster;
+  const { name, profile, profileCount, serial, token, id, caFingerprint, nodes } = cluster;
   const fields = {
     format: `ctdb_etcd_lock ${formatOf(cluster)}`,
     name,
@@ -70,6 +71,8 @@ export function formatCluster(cluster: Cluster, more: object = {}): string {
     caFingerprint,
     nodes: nodes.map(nodeText).join(' '),
     ...more,
+    // Last, which is where earlier releases sum a field that they do not know.
+    ...(serial > 0 && { serial: String(serial) }),
   };
   return `${JSON.stringify({ ...fields, sha256: checksumOf(fields) }, undefined, 2)}\n`;
 }
@@ -105,6 +108,7 @@ const clusterOf = (field: Field): Cluster => ({
   name: parseName(field('name')).toUpperCase(),
   profile: parseProfile(field('profile')),
   profileCount: Math.max(Number(field('profileCount', /^\d{0,9}$/)), leastCountOf(field('profile'))),
+  serial: Number(field('serial', /^\d{0,9}$/)),
   token: field('token', /^[0-9a-f]{32}$/),
   id: field('id', /^\d{1,20}$/),
   caFingerprint: field('caFingerprint'),

@@ -210,12 +210,17 @@ export const COMMANDS = {
   },
   leave: {
     summary: 'undo join on this node',
-    description: `Shows its steps and asks for confirmation. Stops the etcd member and moves its data aside, removes the
-      units, drop-ins and keys, and takes back those lines of CTDB's files that join set and nobody has changed since.
+    description: `Shows its steps and asks for confirmation. Stops the etcd member and moves its data aside. Takes back
+      the units, drop-ins, keys and lines of CTDB's files that join wrote and nobody has changed since. Keeps a file that
+      other nodes may use, such as a link into the cluster file system.
       Refuses while CTDB runs on this node with this lock, and warns if the remaining members have no quorum. It does
       not remove the member from etcd: retire the node with init for that. It is safe to repeat.`,
     failure: 'Cannot leave',
-    options: { 'dry-run': { help: 'print the steps, and change nothing' }, force: { help: 'do not ask' } },
+    options: {
+      'dry-run': { help: 'print the steps, and change nothing' },
+      force: { help: 'do not ask' },
+      shared: { help: 'also undo files that other nodes may use: for when all nodes leave' },
+    },
     exitStatus:
       '0 the node has left or never joined, 1 not confirmed and nothing was changed, 2 refused or failed',
     examples: ['leave --dry-run', 'leave'],

@@ -28,9 +28,10 @@ interface Responses {
   '/v3/maintenance/transfer-leadership': unknown;
   /** Keys and values are in base64. */
   '/v3/kv/range': { count?: string; kvs?: { key: string; value?: string }[] };
+  '/v3/kv/put': unknown;
   '/v2/keys/': unknown;
   /** Also on the port for peers, where a member answers before it has a quorum. */
-  '/version': unknown;
+  '/version': { etcdserver?: string; etcdcluster?: string };
 }
 
 export interface Gateway {

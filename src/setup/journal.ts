@@ -1,5 +1,5 @@
 /**
- * What `join` has set in CTDB's files, and what stood there before, so that `leave` can take exactly that back. It is saved
+ * What `join` has written, and what stood there before, so that `leave` can take exactly that back. It is saved
  * before the first step, so it covers an interrupted run too.
  */
 import { dirname } from 'node:path';
@@ -23,10 +23,19 @@ export interface FileChanges {
   readonly keys: Record<string, Change>;
 }
 
+interface WholeFile {
+  /** The file that `join` replaced, in base64. */
+  readonly before?: string;
+  /** SHA-256 of each text that `join` has written. */
+  written: readonly string[];
+}
+
 export interface Journal {
   readonly format: typeof FORMAT;
   clusterId: string;
   readonly files: Partial<Record<EditedFile, FileChanges>>;
+  /** By path. */
+  readonly wholeFiles: Record<string, WholeFile>;
   /** The text of the nodes file, if all of it is from `join`. */
   nodes?: string;
   /** What a run that did not finish had to say, and the next one cannot find out any more. */
@@ -35,14 +44,22 @@ export interface Journal {
 
 const FORMAT = 1;
 
-export const emptyJournal = (clusterId: string): Journal => ({ format: FORMAT, clusterId, files: {} });
+export const emptyJournal = (clusterId: string): Journal => ({
+  format: FORMAT,
+  clusterId,
+  files: {},
+  wholeFiles: {},
+});
 
-export async function readJournal(): Promise<Journal | undefined> {
+/** Release 1.3 recorded no whole files. */
+type StoredJournal = Omit<Journal, 'wholeFiles'> & Partial<Journal>;
+
+export async function readJournal(): Promise<StoredJournal | undefined> {
   const bytes = await readIfPresent(FILES.journal);
   if (bytes === undefined) return undefined;
   let format: unknown;
   try {
-    const journal = JSON.parse(bytes.toString()) as Journal;
+    const journal = JSON.parse(bytes.toString()) as StoredJournal;
     ({ format } = journal);
     if (format === FORMAT && Object.values(journal.files).every(({ keys }) => typeof keys === 'object'))
       return journal;

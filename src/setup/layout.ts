@@ -19,6 +19,7 @@ export const FILES = {
 } as const;
 
 export const ADDRESS_DROP_IN = 'ctdb.service.d/wait-for-address.conf';
+export const HANDOVER_UNIT = 'ctdb-etcd-handover';
 
 /** The first line of a file that belongs to `join` as a whole. */
 export const HEADER = '# Written by ctdb_etcd_lock join, which overwrites changes.';

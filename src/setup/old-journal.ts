@@ -1,9 +1,13 @@
-/** The `join` of release 1.2 kept no journal. What it set follows from the cluster, and what was there from its backups. */
+/**
+ * The `join` of release 1.2 kept no journal, and that of 1.3 none of whole files. What they wrote follows from the cluster
+ * and from the texts, and what was there from their backups.
+ */
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { clusterIdText } from '../base/ids.ts';
 import type { Cluster } from '../bundle/cluster.ts';
 import { readCluster } from '../bundle/format.ts';
+import { DROP_IN_FILES } from '../ctdb/drop-in.ts';
 import { lockStringOf } from '../ctdb/lock-string.ts';
 import { ctdbFile, type Environment } from '../ctdb/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
@@ -15,10 +19,23 @@ import {
   LEGACY_TUNABLES,
   nodesTextOf,
 } from './ctdb-files.ts';
-import { edit, emptyJournal, type Journal } from './journal.ts';
-import { ADDRESS_DROP_IN, FILES, SYSTEMD_DIRECTORY } from './layout.ts';
+import { edit, emptyJournal, type Journal, readJournal } from './journal.ts';
+import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, HEADER, SYSTEMD_DIRECTORY } from './layout.ts';
 import { backupsOf, readIfPresent } from './plan.ts';
 import { linesSetting } from './settings.ts';
+import { digestOf, isCredential, isFromRemoval, isMasked, noteWholeFile } from './whole-files.ts';
+
+/** SHA-256 of the two files without a header, as both releases wrote them. */
+const HANDOVER_FILES = new Map([
+  [
+    `${SYSTEMD_DIRECTORY}/ctdb.service.d/handover.conf`,
+    'd2a306187e97404f2c4b2e4c8cadcff9a47ff9bfe402ba28403340ab2815c1ab',
+  ],
+  [
+    `${SYSTEMD_DIRECTORY}/${HANDOVER_UNIT}.service`,
+    '88d7835ef4a425e070bf90fe9054652275559ab4137f4158f7abdf02245c5754',
+  ],
+]);
 
 /** The newest backup that has none of the texts by which `join` shows. Without one, `join` has created the file. */
 async function originalOf(path: string, marks: readonly string[]): Promise<Buffer | undefined> {
@@ -33,7 +50,7 @@ async function originalOf(path: string, marks: readonly string[]): Promise<Buffe
 const writtenAtMs = async (path: string): Promise<number> =>
   (await stat(path).catch(() => undefined))?.mtimeMs ?? 0;
 
-export async function inferJournal(cluster: Cluster, env: Environment): Promise<Journal> {
+async function inferLines(cluster: Cluster, env: Environment): Promise<Journal> {
   const journal = emptyJournal(cluster.id);
   // A machine without CTDB has no drop-in, and `join` has touched none of these files.
   if (!existsSync(`${SYSTEMD_DIRECTORY}/${ADDRESS_DROP_IN}`)) return journal;
@@ -55,12 +72,73 @@ export async function inferJournal(cluster: Cluster, env: Environment): Promise<
   const isLegacy = linesSetting(conf, 'recovery lock', EDITED_FILES['ctdb.conf']).join().includes(lock);
   const current = { 'cluster lock': lock, 'recovery lock': undefined, 'leader timeout': leaderTimeoutS };
   await replay('ctdb.conf', isLegacy ? { 'recovery lock': lock } : current);
-  await replay('ctdb.tunables', { ...tunables, ...(isLegacy && LEGACY_TUNABLES) });
+  const { KeepaliveInterval, KeepaliveLimit, RecoveryDropAllIPs } = tunables;
+  await replay('ctdb.tunables', {
+    KeepaliveInterval,
+    KeepaliveLimit,
+    RecoveryDropAllIPs,
+    ...(isLegacy && LEGACY_TUNABLES),
+  });
   await replay('etcd', { ...connectionOf(cluster), ...config, ...ACCEPTED_WARNINGS });
 
   // The site's own list can have the same text, but is older than the first file that `join` writes.
   const nodes = ctdbFile(env, 'nodes');
   const isNewer = (await writtenAtMs(nodes)) >= (await writtenAtMs(FILES.ca));
   if (isNewer && (await backupsOf(nodes)).length === 0) journal.nodes = nodesTextOf(cluster);
+  return journal;
+}
+
+interface Version {
+  readonly content: Buffer;
+  readonly atMs: number;
+}
+
+/** The backups of a file and the file itself, the oldest first. */
+async function versionsOf(path: string): Promise<Version[]> {
+  const versions = [];
+  for (const one of isMasked(path) ? [] : [path, ...(await backupsOf(path))].reverse()) {
+    const content = await readIfPresent(one);
+    if (content !== undefined) versions.push({ content, atMs: await writtenAtMs(one) });
+  }
+  return versions;
+}
+
+async function inferWholeFiles(journal: Journal): Promise<void> {
+  const infer = async (path: string, isOurs: (version: Version) => boolean): Promise<void> => {
+    const versions = await versionsOf(path);
+    const before = versions[versions.findIndex(isOurs) - 1]?.content;
+    for (const { content } of versions.filter(isOurs)) noteWholeFile(journal, path, before, content);
+  };
+  const addressDropIn = `${SYSTEMD_DIRECTORY}/${ADDRESS_DROP_IN}`;
+  for (const path of [FILES.etcdctl, FILES.settings, FILES.bootstrap, FILES.unit, addressDropIn])
+    await infer(path, ({ content }) => content.includes(HEADER));
+  // Every `join` writes this file, so without it the keys were put there by hand.
+  if (journal.wholeFiles[FILES.etcdctl] === undefined) return;
+  for (const path of [FILES.ca, FILES.client, FILES.member])
+    await infer(path, ({ content }) => isCredential(content));
+  if (journal.files.etcd === undefined) return;
+  // A site can have copied the same texts from the package, but before the first file that `join` writes.
+  const joinedAtMs = (await versionsOf(FILES.ca)).find(({ content }) => isCredential(content))?.atMs ?? 0;
+  const current: string[] = Object.values(DROP_IN_FILES).map(digestOf);
+  for (const [path, digest] of HANDOVER_FILES)
+    await infer(
+      path,
+      ({ content, atMs }) =>
+        isFromRemoval(content) || ([digest, ...current].includes(digestOf(content)) && atMs >= joinedAtMs),
+    );
+}
+
+/** The cluster as of the last complete `join`. */
+export const readInstalled = async (): Promise<Cluster | undefined> =>
+  (await readIfPresent(FILES.installed)) && readCluster(FILES.installed);
+
+/** The journal of this node, whichever release has joined it. Its cluster ID is empty if no `join` has recorded one. */
+export async function findJournal(env: Environment): Promise<Journal> {
+  const stored = await readJournal();
+  if (stored?.wholeFiles !== undefined) return { ...stored, wholeFiles: stored.wholeFiles };
+  const installed = stored === undefined ? await readInstalled() : undefined;
+  const lines = stored ?? (installed === undefined ? emptyJournal('') : await inferLines(installed, env));
+  const journal = { ...lines, wholeFiles: {} };
+  await inferWholeFiles(journal);
   return journal;
 }

@@ -1,6 +1,7 @@
-import { constants, existsSync, lstatSync, readdirSync } from 'node:fs';
+import { constants, existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { access, link, realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { RunCommand } from '../base/command.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
@@ -17,7 +18,7 @@ export interface Step {
   readonly apply: () => Promise<unknown>;
 }
 
-interface FileOptions {
+export interface FileOptions {
   /** Only root and the user `reader` may read the file. Other files keep their owner, mode and ACL. */
   readonly isSecret?: boolean;
   readonly reader?: string;
@@ -92,20 +93,55 @@ export async function backupsOf(name: string): Promise<string[]> {
   return backupNumbersOf(path).map((number) => `${path}.~${number}~`);
 }
 
-/** The steps from the present state of the node to the wanted one. Making a plan changes nothing. */
+/** A path as the plan found it. Both are undefined if there is no file. */
+interface Found {
+  /** Where its links lead. */
+  readonly real: string | undefined;
+  readonly content: Buffer | undefined;
+}
+
+async function find(path: string): Promise<Found> {
+  const content = await readIfPresent(path);
+  return { real: content && realpathSync(path), content };
+}
+
+/**
+ * The steps from the present state of the node to the wanted one. Making a plan changes nothing. The plan keeps each file as
+ * it found it, and no step touches one that has changed since.
+ */
 export class Plan {
   readonly steps: Step[] = [];
   readonly warnings: Diagnostic[] = [];
+  /** They change nothing, and come after all steps, so that a fault does not keep certificates from being renewed. */
+  readonly checks: (() => Promise<void>)[] = [];
   /** What is left for the administrator to do. */
   readonly next: string[] = [];
   readonly #run: RunCommand;
+  readonly #found = new Map<string, Found>();
 
   constructor(run: RunCommand) {
     this.#run = run;
   }
 
+  /** Like `readIfPresent`, but always the content that the first call found. */
+  async read(path: string): Promise<Buffer | undefined> {
+    if (!this.#found.has(path)) this.#found.set(path, await find(path));
+    return this.#found.get(path)?.content;
+  }
+
+  async #refuseChanged(paths: Iterable<string>): Promise<void> {
+    for (const path of paths)
+      if (!isDeepStrictEqual(await find(path), this.#found.get(path)))
+        throw new SetupError(
+          'setup-changed',
+          `${quote(path)} has changed since the steps were planned`,
+          'repeat the command',
+        );
+  }
+
   /** Takes the steps in their order, or only prints them. */
-  async apply(isDry: boolean, out: Output, interrupted: AbortSignal): Promise<void> {
+  async apply(isDry: boolean, out: Pick<Output, 'write'>, interrupted: AbortSignal): Promise<void> {
+    if (!isDry) await this.#refuseChanged(this.#found.keys());
     for (const { text, apply } of this.steps) {
       if (interrupted.aborted)
         throw new SetupError('join-interrupted', 'interrupted', 'repeat the command to finish');
@@ -114,10 +150,15 @@ export class Plan {
     }
   }
 
+  /** Plans a step that changes files. Each has to have been read. */
+  addChange(text: string, paths: readonly string[], change: Step['apply']): void {
+    this.steps.push({ text, apply: () => this.#refuseChanged(paths).then(change) });
+  }
+
   /** Plans to remove a file, if there is one. */
-  addRemoval(path: string): void {
-    if (lstatSync(path, { throwIfNoEntry: false }) !== undefined)
-      this.steps.push({ text: `remove ${path}`, apply: () => removeFile(path) });
+  async addRemoval(path: string): Promise<void> {
+    if ((await this.read(path)) !== undefined)
+      this.addChange(`remove ${path}`, [path], () => removeFile(path));
   }
 
   addCommand(program: string, ...args: readonly string[]): void {
@@ -134,7 +175,7 @@ export class Plan {
     content: string | Buffer,
     { isSecret = false, reader, show, hasBackup = true }: FileOptions = {},
   ): Promise<boolean> {
-    const before = await readIfPresent(name);
+    const before = await this.read(name);
     if (before?.equals(Buffer.from(content)) === true) return false;
     // A symbolic link stays one.
     const path = before === undefined ? name : await realpath(name);
@@ -166,7 +207,7 @@ export class Plan {
     const text =
       before === undefined ? `create ${path}` : `update ${path}${hasBackup ? ` (backup: ${backup})` : ''}`;
     const lines = show === undefined ? [] : changedLines(before ?? '', content, show);
-    this.steps.push({ text: [text, ...lines].join('\n'), apply: () => onPath(path, write) });
+    this.addChange([text, ...lines].join('\n'), [name], () => onPath(path, write));
     return true;
   }
 }

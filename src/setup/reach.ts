@@ -1,5 +1,7 @@
-/** What the members say to this node's client certificate. */
-import { errorText } from '../base/errors.ts';
+/** What the members say to this node's client certificate, and whether a port is open. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { errorText, systemReason } from '../base/errors.ts';
 import { callGateway, countKeys, gatewayAt, type GatewayMember, PROBE_TIMEOUT_MS } from '../etcd/gateway.ts';
 
 /** PEM. */
@@ -31,4 +33,15 @@ export async function listMembers(
 ): Promise<GatewayMember[] | undefined> {
   const calls = urls.map((url) => callGateway(gatewayAt(url, ca, client), '/v3/cluster/member/list', {}));
   return (await Promise.any(calls).catch(() => undefined))?.members;
+}
+
+/** `closed` means that the machine is up, and nothing listens. */
+export function probePort(address: string, port: number): Promise<'open' | 'closed' | 'silent'> {
+  const socket = connect(port, address);
+  return once(socket, 'connect', { signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) })
+    .then(
+      () => 'open' as const,
+      (error: unknown) => (systemReason(error).code === 'ECONNREFUSED' ? 'closed' : 'silent'),
+    )
+    .finally(() => socket.destroy());
 }

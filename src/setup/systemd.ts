@@ -7,6 +7,8 @@ export interface UnitState {
   /** Also while it starts, stops or waits for its restart. */
   readonly isRunning: boolean;
   readonly isActive: boolean;
+  /** It has exited by itself since it was started, or waits for its restart. */
+  readonly hasRestarted: boolean;
   readonly isEnabled: boolean;
   readonly isMasked: boolean;
 }
@@ -25,10 +27,17 @@ export function requireRootAndSystemd(): void {
 
 /** A unit that does not exist is neither running nor enabled. */
 export async function readUnit(run: RunCommand, service: string): Promise<UnitState> {
-  const text = await mustRun(run, 'systemctl', 'show', '--property=ActiveState,UnitFileState', service);
+  const text = await mustRun(
+    run,
+    'systemctl',
+    'show',
+    '--property=ActiveState,UnitFileState,NRestarts',
+    service,
+  );
   return {
     isRunning: !/^ActiveState=(?:inactive|failed)$/m.test(text),
     isActive: /^ActiveState=active$/m.test(text),
+    hasRestarted: /^(?:NRestarts=[1-9]|ActiveState=activating)/m.test(text),
     isEnabled: /^UnitFileState=enabled$/m.test(text),
     isMasked: /^UnitFileState=masked/m.test(text),
   };

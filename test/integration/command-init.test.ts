@@ -61,7 +61,7 @@ test('a second run renews the certificates, and keeps the CA and the cluster', a
   const old = await bundleOf('fs1');
   assert.equal((await init(out)).status, 0);
   const renewed = await bundleOf('fs1');
-  assert.deepEqual([renewed.ca, renewed.cluster], [old.ca, old.cluster]);
+  assert.deepEqual([renewed.ca, renewed.cluster], [old.ca, { ...old.cluster, serial: 2 }]);
   assert.notEqual(renewed.client, old.client);
   assert.notEqual(renewed.member, old.member);
 });
@@ -78,7 +78,7 @@ test('one member may get a new address, and the cluster ID stays; other changes 
   const old = await bundleOf('fs1');
   assert.match(
     (await init(out, ...NODES.with(0, 'fs1=10.0.0.11'))).stdout,
-    /--replace[^]*nodes file[^]*new directory/,
+    /only if .*--replace[^]*only if .*nodes file[^]*new directory/,
   );
   const { cluster, node } = await bundleOf('fs1');
   assert.deepEqual([cluster.id, node.address], [old.cluster.id, '10.0.0.11']);

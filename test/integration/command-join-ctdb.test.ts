@@ -119,6 +119,19 @@ describe("join and CTDB's files", { skip: process.getuid() !== 0 && 'needs root'
     assert.match(await node.run(joinPlain()), /- RecoveryDropAllIPs=86400\n[^]*restart ctdb/);
   });
 
+  test('sets RerecoveryTimeout once, and not over the value of a site', async () => {
+    using node = await makeSandbox('10.0.0.1');
+    const after = (edit) =>
+      node.run(
+        `cd /etc/ctdb; ${edit}; ${joinPlain('chosen')} >/dev/null; sed -n /Rerecovery/p ctdb.tunables`,
+      );
+    await init('chosen', '--profile', 'fast', ...PLAIN);
+    assert.equal(await after('true'), 'RerecoveryTimeout=2\n');
+    assert.equal(await after('sed -i /Rerecovery/d ctdb.tunables'), '');
+    await init('chosen', '--profile', 'fast');
+    assert.equal(await after('echo RerecoveryTimeout=7 >>ctdb.tunables'), 'RerecoveryTimeout=7\n');
+  });
+
   test('under Pacemaker it leaves ctdb.conf and the start to Pacemaker', async () => {
     using node = await makeSandbox('10.0.0.1');
     const conf = '# CTDB-RA: Auto-generated\n[cluster]\n\trecovery lock = /shared/lock\n';
@@ -191,8 +204,8 @@ describe("join and CTDB's files", { skip: process.getuid() !== 0 && 'needs root'
 
     // The key of a holder shows a new node that others have numbered the nodes before.
     const late = await node.try(
-      `. /etc/ctdb-etcd/etcdctl.sh; etcdctl put a b; rm /etc/ctdb/nodes; ${join('one/fs1')}`,
+      `. /etc/ctdb-etcd/etcdctl.sh; etcdctl put a b; rm /etc/ctdb/nodes /etc/ctdb-etcd/cluster.json; ${join('one/fs1')}`,
     );
-    assert.match(late.stderr, /copy its \/etc\/ctdb\/nodes.*\[join-nodes\]/);
+    assert.match(late.stdout, /^Next: .*copy its \/etc\/ctdb\/nodes/m);
   });
 });

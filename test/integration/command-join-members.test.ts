@@ -233,7 +233,11 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
     await fs1.run('ls /var/lib/fast/wal/*.wal');
     await site.init();
     const steps = (await fs1.run(fs1.join)).match(/(?<=^Done: )\S+ \S+/gm);
-    assert.deepEqual(steps, ['update /etc/ctdb-etcd/client.pem', 'update /etc/ctdb-etcd/member.pem']);
+    assert.deepEqual(steps, [
+      'update /etc/ctdb-etcd/client.pem',
+      'update /etc/ctdb-etcd/member.pem',
+      'update /etc/ctdb-etcd/cluster.json',
+    ]);
     await fs1.stopMember();
     await fs1.run('mv /var/lib/ctdb-etcd /var/lib/aside');
     await assertRefused(fs1, 'join-other-data');

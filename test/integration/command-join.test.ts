@@ -164,7 +164,11 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
       sed -i '/cluster lock/s/$/ -v/' ctdb.conf; ctdb-config get cluster 'cluster lock' >/run/reclock`);
     await node.run(`faketime --exclude-monotonic '1 hour' ctdb_etcd_lock init --out ${directory}/six`);
     const steps = (await node.run(join('six/fs1'))).match(/(?<=^Done: )\S+ \S+/gm);
-    assert.deepEqual(steps, ['update /etc/ctdb-etcd/client.pem', 'update /etc/ctdb-etcd/member.pem']);
+    assert.deepEqual(steps, [
+      'update /etc/ctdb-etcd/client.pem',
+      'update /etc/ctdb-etcd/member.pem',
+      'update /etc/ctdb-etcd/cluster.json',
+    ]);
 
     await assertRefused(node, 'join-stale', join('older'));
     const [ours, other] = await Promise.all(

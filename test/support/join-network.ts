@@ -54,6 +54,13 @@ export async function makeSite() {
       };
     },
 
+    /** fs1, which learns at once that the other nodes are missing, and not after 3 s. */
+    async addLoneNode() {
+      const node = await this.addNode('fs1', '10.0.0.1');
+      await node.run('ip link set eth0 down');
+      return node;
+    },
+
     [Symbol.dispose]() {
       for (const sandbox of sandboxes) sandbox[Symbol.dispose]();
       hub.kill('SIGKILL');

@@ -10,7 +10,8 @@ import { childrenOf, run, spawnTied, temporaryDirectory } from './processes.ts';
 const STAND_INS = {
   systemctl: `[ ! -e /run/hook ] || . /run/hook
 case $1 in
-  show) if [ -e /run/$3.pid ]; then echo ActiveState=active; echo UnitFileState=enabled; else echo ActiveState=inactive; fi ;;
+  show) if [ -e /run/$3.pid ]; then echo ActiveState=active; echo UnitFileState=enabled; else echo ActiveState=inactive; fi
+    [ ! -e /run/$3.restarted ] || echo NRestarts=1 ;;
   is-active) kill -0 $(cat /run/$2.pid) && echo active ;;
   enable) set -a; . /etc/ctdb-etcd/etcd.env; . /etc/ctdb-etcd/bootstrap.env; . /etc/ctdb-etcd/local.env
     setsid -w sh -c 'etcd >/run/etcd.log 2>&1 & echo $! >/run/ctdb-etcd.pid' ;;
@@ -21,6 +22,7 @@ esac`,
     list=$(ctdb-config get cluster 'nodes list')
     awk 'NF && n++ >= 0 && $1 !~ /^#/ { print "|" n - 1 "|" $1 "|" }' "\${list:-/etc/ctdb/nodes}" ;;
   *listvars) cat /etc/ctdb/ctdb.tunables /run/tunables 2>/dev/null || true ;;
+  *nodestatus*) cat /run/nodestatus ;;
   *version) echo 4.22.0 ;;
   *) cat /run/reclock || { echo 'connect() failed, errno=2
 Failed to connect to CTDB daemon' >&2; exit 1; } ;;

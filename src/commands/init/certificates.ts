@@ -3,7 +3,7 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
-import { MEMBER_CN, type Node } from '../../bundle/cluster.ts';
+import { CA_CN, MEMBER_CN, type Node } from '../../bundle/cluster.ts';
 import { mustRun } from '../../setup/must-run.ts';
 
 /** Both are PEM. */
@@ -31,7 +31,7 @@ const LEAF = [
 ];
 
 export const CA_REQUEST: Request = {
-  commonName: 'ctdb-etcd CA',
+  commonName: CA_CN,
   days: CA_DAYS,
   extensions: ['basicConstraints = critical, CA:true', 'keyUsage = critical, keyCertSign, cRLSign'],
 };

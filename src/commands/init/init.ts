@@ -13,6 +13,7 @@ import {
   bootstrapIdOf,
   CLIENT_PORT,
   type Cluster,
+  CTDB_PORT,
   parseName,
   parseNodes,
   parseProfile,
@@ -38,7 +39,6 @@ import { checkChange, quorumWeakness, stepsAfter, withEarlierNumbers } from './c
 const CA_FILE = 'ca-key.pem';
 const CLUSTER_FILE = 'cluster.json';
 const LARGEST_CA_BYTES = 65_536;
-const CTDB_PORT = 4379;
 
 export async function run(args: Args<'init'>, context: CommandContext): Promise<CommandStatus> {
   const directory = args.options.out;
@@ -147,11 +147,11 @@ function clusterOf(
   const nodes = earlier !== undefined && operands.length === 0 ? earlier.nodes : parseNodes(operands);
   if (earlier === undefined) {
     const token = randomBytes(16).toString('hex');
-    return { name, profile, profileCount, nodes, token, id: bootstrapIdOf({ nodes, token }) };
+    return { name, profile, profileCount, serial: 1, nodes, token, id: bootstrapIdOf({ nodes, token }) };
   }
   const changed = { ...earlier, name, profile, profileCount, nodes: withEarlierNumbers(nodes, earlier) };
   checkChange(earlier, changed);
-  return changed;
+  return { ...changed, serial: earlier.serial + 1 };
 }
 
 const pemOf = ({ certificate, key }: KeyPair): string => certificate + key;

@@ -1,7 +1,4 @@
 /** The configuration of CTDB and of the helper. What a site has tuned stays, unless `init` was given a profile. */
-import { mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { dirname } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
@@ -9,14 +6,15 @@ import type { Cluster, Node } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
 import { ConfigFile } from '../../config/file.ts';
-import { askCtdbConfig, type CtdbConf } from '../../ctdb/conf.ts';
+import { defaultRefreshMs } from '../../config/timing.ts';
+import { askCtdbConfig } from '../../ctdb/conf.ts';
 import { DROP_IN_FILES } from '../../ctdb/drop-in.ts';
 import { helperConfigPath, lockStringOf, parseLockString } from '../../ctdb/lock-string.ts';
 import { ctdbFile, type Environment } from '../../ctdb/paths.ts';
 import { type Profile, PROFILES } from '../../ctdb/profiles.ts';
 import { outputOf } from '../../ctdb/tool.ts';
-import { readTunables } from '../../ctdb/tunables.ts';
-import { readTunablesFiles } from '../../ctdb/tunables-files.ts';
+import { nodeTimeoutOf, readTunables } from '../../ctdb/tunables.ts';
+import { longestRefreshMs } from '../../fence/timing.ts';
 import { insisting, mustReadCtdbConf, readRunningLock } from '../../setup/ask-ctdb.ts';
 import {
   ACCEPTED_WARNINGS,
@@ -28,13 +26,14 @@ import {
   LEGACY_TUNABLES,
   namesCluster,
 } from '../../setup/ctdb-files.ts';
-import { onPath } from '../../setup/files.ts';
 import { edit, type Journal, undo } from '../../setup/journal.ts';
 import { ADDRESS_DROP_IN, HEADER, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
-import { patiently, type Plan, readIfPresent } from '../../setup/plan.ts';
+import { type Plan, readIfPresent } from '../../setup/plan.ts';
 import { linesSetting } from '../../setup/settings.ts';
+import { planOldHandoverUnit, planWholeFile } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
-import { planNodesFile } from './nodes-file.ts';
+import { adviseLateNode, planNodesFile } from './nodes-file.ts';
+import { readAsCtdbConf, readAsTunables, unreadableTunables } from './preview.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
 
@@ -47,6 +46,7 @@ TimeoutStartSec=10min
 
 /** What the content of each file depends on. */
 interface Situation {
+  readonly plan: Plan;
   readonly run: RunCommand;
   readonly env: Environment;
   readonly journal: Journal;
@@ -72,7 +72,7 @@ export async function planCtdbNode(
   if (!node.runsCtdb) return;
   const [run, env] = [insisting(context.run), context.env];
   await requirePrograms(run);
-  const oldConf = await readIfPresent(ctdbFile(env, 'ctdb.conf'));
+  const oldConf = await plan.read(ctdbFile(env, 'ctdb.conf'));
   const old = await mustReadCtdbConf(run, env);
   // A string for this etcd stays as the administrator has it: CTDB compares it between the nodes.
   const lock = namesCluster(old.lock, cluster.id) ? old.lock : lockStringOf(cluster);
@@ -90,27 +90,32 @@ export async function planCtdbNode(
     cluster.profile !== (installed ?? cluster).profile;
   const profile = isChosen ? PROFILES[cluster.profile] : undefined;
   const isLegacy = (await readAsCtdbConf(Buffer.alloc(0), run, env)).option === 'recovery lock';
-  const situation = { run, env, journal, cluster, installed, profile, lock, isLegacy };
+  const situation = { plan, run, env, journal, cluster, installed, profile, lock, isLegacy };
   const addFile = async (name: EditedFile, content: Buffer): Promise<boolean> => {
     const path = ctdbFile(env, name);
-    if (content.length === 0 && (await readIfPresent(path)) === undefined) return false;
+    if (content.length === 0 && (await plan.read(path)) === undefined) return false;
     return plan.addFile(path, content, { show: EDITED_FILES[name].show });
   };
 
   const config = await helperConfigOf(situation);
   const getsLock = !isPacemaker || old.lock === lock;
-  const hasFence = (await canFence(config, isRunning, situation)) && getsLock;
+  const fenceConfig = await fenceConfigOf(config, isRunning, situation);
+  const tunables = await tunablesOf(fenceConfig !== undefined && getsLock, situation);
+  if (fenceConfig !== undefined) await warnOfKeepalive(fenceConfig, tunables, situation);
   // The tunables come after the lock: with the old one, nothing fences.
   const changes = [
     !isPacemaker && (await addFile('ctdb.conf', await ctdbConfOf(oldConf, situation))),
-    await addFile('ctdb.tunables', await tunablesOf(hasFence, situation)),
+    await addFile('ctdb.tunables', tunables),
   ];
   await addFile('etcd', config);
 
   const units = { ...DROP_IN_FILES, [ADDRESS_DROP_IN]: addressDropIn(node) };
-  for (const [name, text] of Object.entries(units)) await plan.addFile(`${SYSTEMD_DIRECTORY}/${name}`, text);
+  for (const [name, text] of Object.entries(units))
+    await planWholeFile(plan, journal, `${SYSTEMD_DIRECTORY}/${name}`, text);
+  await planOldHandoverUnit(plan, journal, run);
   // Last, because Debian enables ctdb.service, and only the lack of this file keeps it from starting without a lock.
   await planNodesFile(plan, journal, bundle, installed, { run, env });
+  if (installed === undefined && !isRunning) await adviseLateNode(plan, bundle, options.replace, env);
 
   const [start, restart] = isPacemaker
     ? ["start Pacemaker's CTDB resource", "restart Pacemaker's CTDB resource"]
@@ -156,8 +161,15 @@ async function isRunningWith(
   return false;
 }
 
-async function helperConfigOf({ env, journal, cluster, installed, profile }: Situation): Promise<Buffer> {
-  const present = await readIfPresent(ctdbFile(env, 'etcd'));
+async function helperConfigOf({
+  plan,
+  env,
+  journal,
+  cluster,
+  installed,
+  profile,
+}: Situation): Promise<Buffer> {
+  const present = await plan.read(ctdbFile(env, 'etcd'));
   const hosts = hostsOf(cluster);
   const has = (key: string): boolean => linesSetting(present, key, EDITED_FILES.etcd).length > 0;
   // Also after the file was lost, or the package was purged and has brought its sample again.
@@ -169,41 +181,62 @@ async function helperConfigOf({ env, journal, cluster, installed, profile }: Sit
   return edit(journal, 'etcd', present, { ...settings, ...timing?.config });
 }
 
-/** @throws {ConfigError} when the helper would refuse a line of `config` */
-async function canFence(config: Buffer, isRunning: boolean, { run, env, lock }: Situation): Promise<boolean> {
+/**
+ * The helper's configuration, if the node can fence.
+ * @throws {ConfigError} when the helper would refuse a line of `config`
+ */
+async function fenceConfigOf(
+  config: Buffer,
+  isRunning: boolean,
+  { plan, run, env, lock }: Situation,
+): Promise<ConfigFile | undefined> {
   const parsed = parseLockString(lock);
   const ownPath = ctdbFile(env, 'etcd');
   const path = parsed.kind === 'helper' ? helperConfigPath(parsed.choice, env) : ownPath;
   const content = path === ownPath ? config : await readIfPresent(path);
-  if (content === undefined || !new ConfigFile(path, content).get('fence')) return false;
+  const file = content && new ConfigFile(path, content);
+  if (file?.get('fence') !== true) return undefined;
   // The fence is a ban.
-  const inFiles = await patiently(
-    () => readTunablesFiles(run, env),
-    (tunables) => tunables === undefined,
-  );
-  const readings = [inFiles, ...(isRunning ? [await readTunables(run)] : [])];
-  if (!readings.includes(undefined)) return readings.every((tunables) => tunables?.EnableBans !== 0);
-  await readIfPresent(ctdbFile(env, 'ctdb.tunables')); // names the cause, if it is this file
-  const remedy = `see ctdb listvars and the files in ${ctdbFile(env, 'tunables.d')}, and repeat the command`;
-  throw new SetupError('join-ctdb-conf', "CTDB's tunables cannot be read", remedy);
+  const present = (await plan.read(ctdbFile(env, 'ctdb.tunables'))) ?? Buffer.alloc(0);
+  const readings = [await readAsTunables(present, run, env), ...(isRunning ? [await readTunables(run)] : [])];
+  if (readings.includes(undefined)) throw unreadableTunables(env);
+  return readings.every((tunables) => tunables?.EnableBans !== 0) ? file : undefined;
 }
 
 async function tunablesOf(hasFence: boolean, situation: Situation): Promise<Buffer> {
-  const { env, journal, cluster, installed, profile, isLegacy } = situation;
-  const present = await readIfPresent(ctdbFile(env, 'ctdb.tunables'));
+  const { plan, env, journal, cluster, installed, profile, isLegacy } = situation;
+  const present = await plan.read(ctdbFile(env, 'ctdb.tunables'));
   // A line that `join` has set before and that is gone now was removed on purpose.
-  const maySet = (key: string): boolean =>
-    profile !== undefined ||
-    (linesSetting(present, key, EDITED_FILES['ctdb.tunables']).length === 0 &&
-      (installed === undefined || journal.files['ctdb.tunables']?.keys[key] === undefined));
-  const { RecoveryDropAllIPs, ...keepalive } = PROFILES[cluster.profile].tunables;
+  const isUnset = (key: string): boolean =>
+    linesSetting(present, key, EDITED_FILES['ctdb.tunables']).length === 0 &&
+    (installed === undefined || journal.files['ctdb.tunables']?.keys[key] === undefined);
+  const maySet = (key: string): boolean => profile !== undefined || isUnset(key);
+  const { RecoveryDropAllIPs, RerecoveryTimeout, ...keepalive } = PROFILES[cluster.profile].tunables;
   const content = edit(journal, 'ctdb.tunables', present, {
     ...(profile && keepalive),
     ...(hasFence && maySet('RecoveryDropAllIPs') && { RecoveryDropAllIPs }),
+    ...(isUnset('RerecoveryTimeout') && { RerecoveryTimeout }),
     ...(isLegacy && maySet('RecoveryBanPeriod') && LEGACY_TUNABLES),
   });
   // Without the fence, only CTDB's own limit takes the addresses from a node that is cut off.
   return hasFence ? content : undo(journal, 'ctdb.tunables', content, 'RecoveryDropAllIPs');
+}
+
+/** With too short a keepalive, the fence has no time to tell a dead leader from a partition, and stops the node in both cases. */
+async function warnOfKeepalive(
+  config: ConfigFile,
+  content: Buffer,
+  { plan, run, env }: Situation,
+): Promise<void> {
+  const tunables = await readAsTunables(content, run, env);
+  const refreshMs = config.get('refresh') ?? defaultRefreshMs(config.get('lock_ttl'));
+  if (refreshMs <= longestRefreshMs(nodeTimeoutOf(tunables).earliestMs)) return;
+  plan.warnings.push({
+    id: 'join-keepalive',
+    message: `this site's KeepaliveInterval=${tunables.KeepaliveInterval} and KeepaliveLimit=${tunables.KeepaliveLimit} leave the fence too little time with refresh = ${refreshMs / 1_000}, so the loss of one node would stop healthy ones`,
+    remedy:
+      'run init again with --profile fast, which sets both, and join with the new bundles; or raise KeepaliveLimit on all nodes',
+  });
 }
 
 async function ctdbConfOf(present: Buffer | undefined, situation: Situation): Promise<Buffer> {
@@ -218,23 +251,4 @@ async function ctdbConfOf(present: Buffer | undefined, situation: Situation): Pr
   const reason = reading.refused ?? 'it stops reading at a malformed line';
   const message = `CTDB would not find the lock in ${quote(ctdbFile(env, 'ctdb.conf'))}: ${reason}`;
   throw new SetupError('join-ctdb-conf', message, 'correct that file');
-}
-
-/** What the installed CTDB would read from a ctdb.conf with this content. */
-function readAsCtdbConf(content: Buffer, run: RunCommand, env: Environment): Promise<CtdbConf> {
-  return onPath(tmpdir(), async () => {
-    const base = await mkdtemp(`${tmpdir()}/${PROGRAM}-`);
-    try {
-      await writeFile(`${base}/ctdb.conf`, content);
-      // CTDB looks for `debug script` and `lock debug script` beside ctdb.conf.
-      const real = dirname(ctdbFile(env, 'ctdb.conf'));
-      for (const name of await readdir(real).catch(() => []))
-        if (name !== 'ctdb.conf') await symlink(`${real}/${name}`, `${base}/${name}`);
-      const runThere: RunCommand = (program, args, timeoutMs) =>
-        run('env', ['CTDB_ETCDIR=', `CTDB_BASE=${base}`, program, ...args], timeoutMs);
-      return await mustReadCtdbConf(runThere, { CTDB_BASE: base });
-    } finally {
-      await rm(base, { recursive: true });
-    }
-  });
 }

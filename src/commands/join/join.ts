@@ -17,23 +17,24 @@ import {
   type Node,
   PEER_PORT,
 } from '../../bundle/cluster.ts';
-import { type Bundle, expiryOf, formatCluster, readBundle, readCluster } from '../../bundle/format.ts';
+import { type Bundle, expiryOf, formatCluster, readBundle } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
 import { outputOf } from '../../ctdb/tool.ts';
+import { type Journal, saveJournal } from '../../setup/journal.ts';
+import { FILES } from '../../setup/layout.ts';
 import { mustRun } from '../../setup/must-run.ts';
+import { findJournal, readInstalled } from '../../setup/old-journal.ts';
+import { Plan } from '../../setup/plan.ts';
+import { findObstacle } from '../../setup/reach.ts';
+import { requireRootAndSystemd } from '../../setup/systemd.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import { planCtdbNode } from './ctdb-node.ts';
-import { FILES } from '../../setup/layout.ts';
-import { etcdctlText } from '../../setup/member-files.ts';
+import { planKeys } from './keys.ts';
 import { planMember } from './member.ts';
 import { reportPeers } from './membership.ts';
 import { checkNewMembers } from './new-members.ts';
 import { planRetirement } from './retirement.ts';
-import { emptyJournal, type Journal, readJournal, saveJournal } from '../../setup/journal.ts';
-import { inferJournal } from '../../setup/old-journal.ts';
-import { Plan, readIfPresent } from '../../setup/plan.ts';
-import { findObstacle } from '../../setup/reach.ts';
-import { requireRootAndSystemd } from '../../setup/systemd.ts';
+import { checkSuccession, planListRecord } from './succession.ts';
 
 // A member that has just started needs a moment to find its peers, and they to elect.
 const ELECTION_MS = 5_000;
@@ -45,10 +46,8 @@ export async function run(
   const { out, clock, env } = context;
   const bundle = await readBundle(operands[0] ?? '', context.interrupted);
   checkMachine(bundle, clock.wallNow());
-  const last = (await readIfPresent(FILES.installed)) && (await readCluster(FILES.installed));
-  const installed = await checkSuccession(last, bundle, clock.wallNow());
-  const journal =
-    (await readJournal()) ?? (last ? await inferJournal(last, env) : emptyJournal(bundle.cluster.id));
+  const installed = await checkSuccession(await readInstalled(), bundle, clock.wallNow());
+  const journal = await findJournal(env);
 
   const plan = new Plan(context.run);
   const isDry = options['dry-run'];
@@ -59,11 +58,12 @@ export async function run(
     plan.warnings.push(...(journal.unfinished?.warnings ?? []));
     plan.next.push(...(journal.unfinished?.next ?? []));
     await (isDry ? plan.apply(true, out, context.interrupted) : apply(plan, journal, bundle, context));
+    for (const check of plan.checks) await check();
     label = 'Next';
     if (plan.steps.length === 0) out.write('Nothing to change\n');
     out.write(`The bundle's certificates expire on ${expiryOf(bundle.client)}\n`);
     if (options.prepare && !isDry) obstacles = await testMembers(plan, bundle, context);
-    await reportPeers(plan, bundle);
+    await reportPeers(plan, bundle, options.prepare ? 'join --prepare' : 'join');
     if (plan.next.length === 0) plan.next.push('run join on the remaining nodes');
   } finally {
     // A warning often explains the failure.
@@ -85,10 +85,8 @@ async function makePlan(
   context: CommandContext,
 ): Promise<void> {
   if (bundle.node.runsEtcd && isIPv4(bundle.node.address)) await warnOfRoutes(plan, bundle, context.run);
-  await plan.addFile(FILES.ca, bundle.ca);
-  await plan.addFile(FILES.client, bundle.client, { isSecret: true });
-  await plan.addFile(FILES.etcdctl, etcdctlText(bundle.cluster));
-  await planMember(plan, bundle, installed, options, context);
+  await planKeys(plan, journal, bundle, options.prepare, context.run);
+  await planMember(plan, journal, bundle, installed, options, context);
   if (installed !== undefined) await checkNewMembers(plan, bundle, installed);
   if (options.prepare) {
     // Planned and dropped, so that no refusal waits for the downtime.
@@ -98,9 +96,10 @@ async function makePlan(
     return;
   }
   await planCtdbNode(plan, journal, bundle, installed, options, context);
+  if (installed !== undefined) await planListRecord(plan, bundle, installed);
   // After all other files, so that the next run completes an interrupted one.
   await plan.addFile(FILES.installed, formatCluster(bundle.cluster));
-  await planRetirement(plan, bundle, installed, options['dry-run']);
+  await planRetirement(plan, bundle, installed, options['dry-run'], context.run);
 }
 
 async function apply(
@@ -148,54 +147,6 @@ async function testMembers(
       : 'once every node is this far, stop CTDB on all, and run join without --prepare on each',
   );
   return obstacles;
-}
-
-/**
- * Refuses a bundle that is older than what the last `join` installed.
- * @returns `installed`, if that is the same cluster with this node in the same role
- */
-async function checkSuccession(
-  installed: Cluster | undefined,
-  { cluster, node, client }: Bundle,
-  nowMs: number,
-): Promise<Cluster | undefined> {
-  if (installed?.id !== cluster.id) return undefined;
-  const remedy = "run init on the cluster's own directory, and use the new bundle";
-  if (installed.caFingerprint !== cluster.caFingerprint)
-    throw new SetupError('join-stale', 'the bundle has another CA than this node', remedy);
-  const [forgotten] = installed.nodes.flatMap((old) => forgottenChange(old, cluster) ?? []);
-  if (forgotten !== undefined)
-    throw new SetupError(
-      'join-stale',
-      `the bundle is from an outdated copy of init's directory: ${forgotten}`,
-      `use the latest directory; if that is lost, copy this node's ${FILES.installed} into the old one, and run init again`,
-    );
-  // A certificate from the future, made with a clock that was ahead, must not keep its correction out.
-  const installedAtMs = issuedAtMs(await readIfPresent(FILES.client));
-  if (installedAtMs <= nowMs && installedAtMs > issuedAtMs(client))
-    throw new SetupError('join-stale', 'the bundle is older than the one that is installed', remedy);
-  const hasSameRole = installed.nodes.some(
-    ({ name, runsCtdb }) => name === node.name && runsCtdb === node.runsCtdb,
-  );
-  return hasSameRole ? installed : undefined;
-}
-
-/** What `cluster` takes back of a node, although no run of `init` can. */
-function forgottenChange({ name, isRetired, runsEtcd }: Node, cluster: Cluster): string | undefined {
-  const node = cluster.nodes.find((one) => one.name === name);
-  if (node === undefined) return `it lacks ${name}`;
-  if (node.isRetired) return undefined;
-  if (isRetired) return `it does not know that ${name} is retired`;
-  return runsEtcd && !node.runsEtcd ? `it lacks the member of ${name}` : undefined;
-}
-
-/** 0 for a certificate that is missing or damaged, which any bundle may replace. */
-function issuedAtMs(pem: Buffer | string = ''): number {
-  try {
-    return Date.parse(new X509Certificate(pem).validFrom);
-  } catch {
-    return 0;
-  }
 }
 
 function checkMachine({ node, ca, client }: Bundle, nowMs: number): void {

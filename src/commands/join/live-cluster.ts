@@ -87,19 +87,25 @@ const otherMembersOf = ({ cluster, node }: Bundle): Node[] =>
 export const surveyOthers = (bundle: Bundle): Promise<Survey> =>
   survey(otherMembersOf(bundle).map(clientUrl), bundle);
 
-/** The other members of the list that this node's member cannot talk to. */
-export async function unreachablePeers(bundle: Bundle): Promise<Failure[]> {
+export interface Version {
+  readonly host: string;
+  readonly etcdserver?: string;
+  readonly etcdcluster?: string;
+}
+
+export const versionAt = (gateway: Gateway): Promise<Version | Failure> =>
+  callGateway(gateway, '/version').then(
+    (version) => ({ ...version, host: new URL(gateway.url).host }),
+    (error: unknown) => failureOf(gateway.url, error),
+  );
+
+/** Asks the other members of the list as this node's member would. */
+export async function probePeers(bundle: Bundle): Promise<(Version | Failure)[]> {
   const { member } = bundle;
   if (member === undefined) return [];
-  const probes = otherMembersOf(bundle)
-    .map(peerUrl)
-    .map((url) =>
-      callGateway(gatewayAt(url, bundle.ca, member), '/version').then(
-        () => [],
-        (error: unknown) => [failureOf(url, error)],
-      ),
-    );
-  return (await Promise.all(probes)).flat();
+  return Promise.all(
+    otherMembersOf(bundle).map((one) => versionAt(gatewayAt(peerUrl(one), bundle.ca, member))),
+  );
 }
 
 /** A member keeps its name when it gets a new address, and has none before its first start. */

@@ -4,11 +4,12 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorText, SetupError } from '../../base/errors.ts';
-import { shellWord } from '../../base/shell-word.ts';
 import { hasFirstMembers, membersOf, PEER_PORT, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { GatewayMember } from '../../etcd/gateway.ts';
 import { SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { type DataPlace, discardText } from '../../setup/member-data.ts';
+import type { Bootstrap, EtcdProgram } from '../../setup/member-files.ts';
 import type { Plan, Step } from '../../setup/plan.ts';
 import type { CommandContext } from '../context.ts';
 import {
@@ -17,13 +18,15 @@ import {
   failuresText,
   memberOf,
   memberText,
+  probePeers,
   survey,
   type Survey,
   surveyOthers,
-  unreachablePeers,
+  versionAt,
   type View,
 } from './live-cluster.ts';
-import type { Bootstrap } from '../../setup/member-files.ts';
+import { refuseOutdatedList } from './succession.ts';
+import { checkVersions } from './versions.ts';
 
 const CATCH_UP_TIMEOUT_MS = 60_000;
 const START_OVER = 'stop CTDB and etcd everywhere, and run init with a new directory';
@@ -33,8 +36,8 @@ export interface History {
   readonly replace: boolean;
   /** This node shows that it has been a member. */
   readonly hasBeenMember: boolean;
-  /** Where `leave` has moved the member's data. */
-  readonly dataAside: string | undefined;
+  /** The command that brings back the data that `leave` has moved aside. */
+  readonly wayBack: string | undefined;
 }
 
 export interface Entry extends Bootstrap {
@@ -53,10 +56,10 @@ export function refuseOtherCluster({ views, failures }: Survey): void {
 }
 
 /** The first remedy, if there is one, for a member without its data. */
-const wayBack = ({ dataAside }: History): string =>
-  dataAside === undefined
+const wayBack = ({ wayBack: command }: History): string =>
+  command === undefined
     ? ''
-    : `to go on with the data that was moved aside, run mv -T ${shellWord(dataAside)} ${STATE_DIRECTORY} and repeat the command; otherwise, `;
+    : `to go on with the data that was moved aside, run ${command} and repeat the command; otherwise, `;
 
 function noQuorum({ cluster, node }: Bundle, { failures }: Survey, history: History): SetupError {
   const why = history.hasBeenMember
@@ -71,12 +74,27 @@ function noQuorum({ cluster, node }: Bundle, { failures }: Survey, history: Hist
   );
 }
 
-export async function planMembership(plan: Plan, bundle: Bundle, history: History): Promise<Entry> {
+export async function planMembership(
+  plan: Plan,
+  bundle: Bundle,
+  history: History,
+  program: EtcdProgram,
+): Promise<Entry> {
   const { cluster, node } = bundle;
-  const [others, unreachable] = await Promise.all([surveyOthers(bundle), unreachablePeers(bundle)]);
+  const [others, peerAnswers] = await Promise.all([surveyOthers(bundle), probePeers(bundle)]);
+  const unreachable = peerAnswers.filter((one) => 'reason' in one);
   // A member without a quorum shows its certificate only to peers.
   refuseOtherCluster({ ...others, failures: [...others.failures, ...unreachable] });
+  const answers = [
+    ...peerAnswers,
+    ...(await Promise.all(others.views.map(({ gateway }) => versionAt(gateway)))),
+  ];
+  checkVersions(
+    program,
+    answers.filter((one) => 'host' in one),
+  );
   const [view] = others.views;
+  await refuseOutdatedList(bundle, view);
   const old = view && memberOf(node, view);
   const hasNeverRun = old?.clientURLs === undefined && old?.peerURLs?.includes(peerUrl(node)) === true;
   // One of the first members can have voted before the others learn that it has started.
@@ -176,7 +194,7 @@ function changeStep(text: string, view: View, change: 'add' | 'remove', body: ob
  * Whether a member that has its data is still a learner, because its `join` was interrupted.
  * @throws {SetupError} when the cluster has removed it
  */
-export async function isStillLearner(bundle: Bundle): Promise<boolean> {
+export async function isStillLearner(bundle: Bundle, place: DataPlace): Promise<boolean> {
   // If nobody answers, certificates can still be renewed, and `reportPeers` tells of it.
   const [view] = (await surveyOthers(bundle)).views;
   if (view?.hasQuorum !== true) return false;
@@ -185,7 +203,7 @@ export async function isStillLearner(bundle: Bundle): Promise<boolean> {
   throw new SetupError(
     'join-removed',
     'the member on this node has been removed from the cluster',
-    `if ${bundle.node.name} is retired or replaced, run leave; to bring it back, run systemctl stop ${SERVICE}, move ${STATE_DIRECTORY} away, and add --replace`,
+    `if ${bundle.node.name} is retired or replaced, run leave; to bring it back, run ${discardText(place)}, and add --replace`,
   );
 }
 
@@ -216,13 +234,13 @@ export async function promote(bundle: Bundle, { clock, interrupted }: CommandCon
 }
 
 /** A member that waits for its peers does not answer its clients, so every other message would name their port. */
-export async function reportPeers(plan: Plan, bundle: Bundle): Promise<void> {
-  const failures = await unreachablePeers(bundle);
+export async function reportPeers(plan: Plan, bundle: Bundle, command: string): Promise<void> {
+  const failures = (await probePeers(bundle)).filter((one) => 'reason' in one);
   if (failures.length === 0) return;
   const count = membersOf(bundle.cluster).length;
   const waits = count - failures.length <= count / 2;
   const message = `this member ${waits ? 'waits for its peers' : 'does not reach all its peers'} at ${failuresText(failures)}`;
-  const remedy = `run join there; if that is done, open port ${PEER_PORT} between the members`;
+  const remedy = `run ${command} there; if that is done, open port ${PEER_PORT} between the members`;
   // Until all nodes have joined, that is as it should be.
   if (failures.every(({ kind }) => kind === 'refused')) plan.next.unshift(`${message}: ${remedy}`);
   else plan.warnings.push({ id: 'join-peers', message, remedy });

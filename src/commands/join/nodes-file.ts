@@ -18,7 +18,7 @@ import { ctdbFile, type Environment } from '../../ctdb/paths.ts';
 import { rowsOf, runCtdb } from '../../ctdb/tool.ts';
 import { nodesTextOf } from '../../setup/ctdb-files.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import type { Plan } from '../../setup/plan.ts';
 import { hasKeys } from '../../setup/reach.ts';
 
 // `nodes list` can name a program, which may have to ask a server.
@@ -78,19 +78,13 @@ export async function planNodesFile(
   const wanted = nodesTextOf(cluster);
   // From Samba 4.21 on, ctdb.conf can name another file or a program.
   const source = (await askCtdbConfig(run, 'get', 'cluster', 'nodes list'))?.value || path;
-  const present = source === path ? (await readIfPresent(path))?.toString('latin1') : undefined;
+  const present = source === path ? (await plan.read(path))?.toString('latin1') : undefined;
   let numbering = source === path && present === undefined ? [] : await listNodes(run, source);
 
   if (source === path && numbering.length === 0) {
     await plan.addFile(path, wanted, { show: String });
     if (present === undefined) journal.nodes = wanted;
     numbering = numberingIn(wanted);
-    // Nothing here can see the file of the other nodes. A key in etcd shows that their CTDB has started.
-    if (await hasKeys(membersOf(cluster).map(clientUrl), bundle))
-      warn(
-        `this node numbers the nodes ${describe(numbering)}, and the running ones may not`,
-        `if ctdb -X listnodes prints other numbers on one of them, copy its ${path} here before you start CTDB`,
-      );
   } else if (present !== undefined) {
     const text = updated(present, cluster, installed);
     if (await plan.addFile(path, Buffer.from(text, 'latin1'), { show: String })) {
@@ -112,4 +106,22 @@ export async function planNodesFile(
       `ctdb.conf has node address = ${own}, and the list of nodes has this node as ${node.address}`,
       'correct or remove that line',
     );
+}
+
+/** The steps for a machine that comes into a running cluster. A key in etcd shows that CTDB has started on the others. */
+export async function adviseLateNode(
+  plan: Plan,
+  bundle: Bundle,
+  isReplacing: boolean,
+  env: Environment,
+): Promise<void> {
+  if (!(await hasKeys(membersOf(bundle.cluster).map(clientUrl), bundle))) return;
+  if (!isReplacing)
+    plan.next.push(
+      'if this node is new to the cluster, run join on the other nodes, then ctdb reloadnodes on one of them: until then they refuse it',
+    );
+  // Nothing here can see the file of the other nodes.
+  plan.next.push(
+    `compare ctdb -X listnodes here and on a running node; if they differ, copy its ${ctdbFile(env, 'nodes')} here`,
+  );
 }

@@ -2,6 +2,7 @@
  * Removes the members of retired nodes. A member that the list merely lacks stays: the bundle may be older than that member.
  * A retirement is for good, so no bundle can be too old for it.
  */
+import type { RunCommand } from '../../base/command.ts';
 import { errorText, SetupError } from '../../base/errors.ts';
 import { clientUrl, type Cluster, membersOf, type Node, PEER_PORT } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
@@ -11,6 +12,7 @@ import { callGateway, type GatewayMember } from '../../etcd/gateway.ts';
 import { type HolderRecord, parseHolder } from '../../lock/holder-record.ts';
 import type { Plan } from '../../setup/plan.ts';
 import { changeMembers, failuresText, memberOf, memberText, survey, type View } from './live-cluster.ts';
+import { refuseRunningNode } from './running-node.ts';
 
 interface Removal {
   /** The members to remove, the dead ones first: without them the quorum is smaller. */
@@ -31,11 +33,17 @@ export async function planRetirement(
   bundle: Bundle,
   installed: Cluster | undefined,
   isDry: boolean,
+  run: RunCommand,
 ): Promise<void> {
   const retired = retiredOf(bundle.cluster);
   if (retired.length === 0) return;
   const { views, failures } = await survey(membersOf(bundle.cluster).map(clientUrl), bundle);
   const [view] = views;
+  for (const node of retired) {
+    const member = view && memberOf(node, view);
+    const isNews = installed?.nodes.some(({ name, isRetired }) => name === node.name && !isRetired) === true;
+    if (node.hasPnn && (isNews || member !== undefined)) await refuseRunningNode(node, member, bundle, run);
+  }
   if (view?.hasQuorum !== true) {
     // A cluster that is being set up has no member to remove.
     if (installed === undefined) return;

@@ -2,45 +2,36 @@
  * `leave`: undoes `join` on this node. Like `join` it first makes a plan, and can be repeated at any point: the journal, from
  * which the plan comes, goes last.
  */
-import { existsSync } from 'node:fs';
 import { rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
-import { readCluster } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
-import { DROP_IN_FILES } from '../../ctdb/drop-in.ts';
 import { parseLockString } from '../../ctdb/lock-string.ts';
 import { readRunningLock } from '../../setup/ask-ctdb.ts';
 import { removeFile } from '../../setup/files.ts';
-import { emptyJournal, type Journal, readJournal, saveJournal } from '../../setup/journal.ts';
-import { ADDRESS_DROP_IN, FILES, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
-import { inferJournal } from '../../setup/old-journal.ts';
-import { backupsOf, Plan, readIfPresent } from '../../setup/plan.ts';
-import { readUnit, requireRootAndSystemd } from '../../setup/systemd.ts';
+import { type Journal, saveJournal } from '../../setup/journal.ts';
+import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
+import { findJournal } from '../../setup/old-journal.ts';
+import { backupsOf, Plan } from '../../setup/plan.ts';
+import { requireRootAndSystemd } from '../../setup/systemd.ts';
+import { planOldHandoverUnit, planTakingBack } from '../../setup/whole-files.ts';
 import { confirm } from '../confirm.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import { planCtdbFiles } from './ctdb-files.ts';
 import { planMember } from './member.ts';
 
-const HANDOVER = 'ctdb-etcd-handover';
-const UNITS = [...Object.keys(DROP_IN_FILES), ADDRESS_DROP_IN].map((name) => `${SYSTEMD_DIRECTORY}/${name}`);
-
 export async function run({ options }: Args<'leave'>, context: CommandContext): Promise<CommandStatus> {
   const { out, interrupted } = context;
   requireRootAndSystemd();
-  const installed = await readIfPresent(FILES.installed);
-  const journal =
-    (await readJournal()) ??
-    (installed && (await inferJournal(await readCluster(FILES.installed), context.env))) ??
-    // A first `join` of release 1.2 that did not finish, and so left no cluster ID.
-    (existsSync(FILES.ca) ? emptyJournal('') : undefined);
-  if (journal === undefined) {
+  const journal = await findJournal(context.env);
+  // A first `join` of release 1.2 that did not finish has left files, but no cluster ID.
+  if (journal.clusterId === '' && Object.keys(journal.wholeFiles).length === 0) {
     out.write('This node has not joined, nothing to change\n');
     return 0;
   }
   await refuseRunningCtdb(journal, context.run);
-  const plan = await makePlan(journal, context);
+  const plan = await makePlan(journal, options.shared, context);
 
   const isAsking = !options.force && !options['dry-run'];
   if (options['dry-run'] || isAsking) await plan.apply(true, out, interrupted);
@@ -52,7 +43,8 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   }
   // One that was inferred depends on backups, which the steps remove.
   await saveJournal(journal);
-  await plan.apply(false, out, interrupted);
+  await plan.apply(false, isAsking ? { write: () => undefined } : out, interrupted);
+  if (isAsking) out.write(`Done: all ${plan.steps.length} steps\n`);
   for (const directory of [FILES.journal, `${SYSTEMD_DIRECTORY}/${ADDRESS_DROP_IN}`].map(dirname))
     await rmdir(directory).catch(() => undefined); // it has files of the administrator
   for (const next of plan.next) out.write(`Next: ${next}\n`);
@@ -72,24 +64,16 @@ async function refuseRunningCtdb({ clusterId, files }: Journal, run: RunCommand)
     throw new SetupError('leave-running', 'CTDB is running with this lock', remedy);
 }
 
-async function makePlan(journal: Journal, context: CommandContext): Promise<Plan> {
+async function makePlan(journal: Journal, takesShared: boolean, context: CommandContext): Promise<Plan> {
   const plan = new Plan(context.run);
-  const remove = async (paths: readonly string[]): Promise<void> => {
-    for (const path of paths) for (const one of [...(await backupsOf(path)), path]) plan.addRemoval(one);
-  };
   // First, so that a `join` after an interruption sets everything again.
-  await remove([FILES.installed]);
-  await planCtdbFiles(plan, journal, context);
-  await planMember(plan, context);
-  // After `join --prepare` alone, drop-ins of these names are the administrator's.
-  const hasUnits = journal.files.etcd !== undefined;
-  await remove([FILES.unit, ...(hasUnits ? UNITS : [])]);
+  for (const path of [...(await backupsOf(FILES.installed)), FILES.installed]) await plan.addRemoval(path);
+  await planCtdbFiles(plan, journal, takesShared, context);
+  if (FILES.settings in journal.wholeFiles) await planMember(plan, context);
+  for (const path of Object.keys(journal.wholeFiles))
+    if (!path.includes(HANDOVER_UNIT)) await planTakingBack(plan, journal, path, takesShared);
+  await planOldHandoverUnit(plan, journal, context.run, takesShared);
   plan.addCommand('systemctl', 'daemon-reload');
-  // Without its file the unit has no ExecStop, so this hands nothing over.
-  if (hasUnits && (await readUnit(context.run, HANDOVER)).isRunning)
-    plan.addCommand('systemctl', 'stop', HANDOVER);
-  const others: string[] = [FILES.installed, FILES.unit, FILES.localSettings, FILES.journal];
-  await remove(Object.values(FILES).filter((path) => !others.includes(path)));
   plan.steps.push({ text: `remove ${FILES.journal}`, apply: () => removeFile(FILES.journal) });
   return plan;
 }

@@ -1,12 +1,13 @@
 /** Stops the node's etcd member for good. It stays a member in the eyes of the others, until the node is retired. */
 import { existsSync } from 'node:fs';
-import { chown, rename } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { chown, readFile, realpath, rename } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { CLIENT_PORT } from '../../bundle/cluster.ts';
 import { outputOf } from '../../ctdb/tool.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
 import { onPath, syncDirectory } from '../../setup/files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { asidePrefixOf, findDataPlace, partsOf, variableIn } from '../../setup/member-data.ts';
 import { type Plan, readIfPresent } from '../../setup/plan.ts';
 import { listMembers } from '../../setup/reach.ts';
 import { readUnit } from '../../setup/systemd.ts';
@@ -22,21 +23,35 @@ export async function planMember(plan: Plan, { run, clock }: CommandContext): Pr
     await reportQuorum(plan);
     plan.addCommand('systemctl', 'disable', '--now', SERVICE);
   }
-  if (existsSync(STATE_DIRECTORY)) {
-    const aside = `${STATE_DIRECTORY}.${Math.floor(clock.wallNow() / 1_000)}`;
+  const seconds = Math.floor(clock.wallNow() / 1_000);
+  const standard = variableIn(await readIfPresent(FILES.settings), 'ETCD_DATA_DIR') ?? STATE_DIRECTORY;
+  const place = await findDataPlace(standard);
+  const isMoved = place.data !== standard || place.wal !== `${standard}/member/wal`;
+  const moves =
+    isMoved || (await hasMounts())
+      ? partsOf(place).map((part) => [part, `${asidePrefixOf(part, standard)}${seconds}`] as const)
+      : [[STATE_DIRECTORY, `${STATE_DIRECTORY}.${seconds}`] as const];
+  for (const [from, to] of moves.filter(([path]) => existsSync(path))) {
     const move = async (): Promise<void> => {
-      await chown(STATE_DIRECTORY, 0, 0); // the next system user may get the number of the member's
-      await rename(STATE_DIRECTORY, aside);
-      await syncDirectory(dirname(aside));
+      // The next system user may get the number of the member's.
+      if (existsSync(STATE_DIRECTORY)) await chown(STATE_DIRECTORY, 0, 0);
+      await rename(from, to);
+      await syncDirectory(dirname(to));
     };
-    plan.steps.push({
-      text: `move ${STATE_DIRECTORY} to ${aside}`,
-      apply: () => onPath(STATE_DIRECTORY, move),
-    });
+    plan.steps.push({ text: `move ${from} to ${to}`, apply: () => onPath(from, move) });
   }
+  // The user owns the directories that the site has made for the data.
+  if (isMoved) return;
   // A user with another home is not the one that `join` made.
   const entry = outputOf(await insisting(run)('getent', ['passwd', SERVICE], COMMAND_TIMEOUT_MS));
   if (entry?.split(':')[5] === STATE_DIRECTORY) plan.addCommand('userdel', SERVICE);
+}
+
+/** A mount point cannot be renamed, and one further down would bring the data back with the next boot. */
+async function hasMounts(): Promise<boolean> {
+  const mounts = await readFile('/proc/self/mountinfo', 'utf8');
+  const directory = `${await realpath(dirname(STATE_DIRECTORY))}/${basename(STATE_DIRECTORY)}/`;
+  return mounts.split('\n').some((line) => `${line.split(' ')[4] ?? ''}/`.startsWith(directory));
 }
 
 /** Says what becomes of the other members without this one. */

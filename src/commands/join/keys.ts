@@ -1,0 +1,41 @@
+/** The files with which the helper and etcdctl reach the members. */
+import type { RunCommand } from '../../base/command.ts';
+import { SetupError } from '../../base/errors.ts';
+import type { Bundle } from '../../bundle/format.ts';
+import { parseLockString } from '../../ctdb/lock-string.ts';
+import { readRunningLock } from '../../setup/ask-ctdb.ts';
+import type { Journal } from '../../setup/journal.ts';
+import { FILES } from '../../setup/layout.ts';
+import { etcdctlText } from '../../setup/member-files.ts';
+import type { Plan } from '../../setup/plan.ts';
+import { planWholeFile } from '../../setup/whole-files.ts';
+
+/** Keys for another etcd may be those of the running lock, whose helper reads them anew for each connection. */
+export async function planKeys(
+  plan: Plan,
+  journal: Journal,
+  { ca, client, cluster, node }: Bundle,
+  isPreparing: boolean,
+  run: RunCommand,
+): Promise<void> {
+  const [oldCa, oldClient] = [await plan.read(FILES.ca), await plan.read(FILES.client)];
+  const isForeign = oldCa === undefined ? oldClient !== undefined : !oldCa.includes(ca);
+  // Without a member, nothing needs the new keys before the downtime.
+  if (isForeign && isPreparing && !node.runsEtcd) return;
+  // Otherwise the plan for CTDB's files refuses every other lock.
+  if (isForeign && (isPreparing || !node.runsCtdb)) await refuseRunningHelper(run);
+  await planWholeFile(plan, journal, FILES.ca, ca);
+  await planWholeFile(plan, journal, FILES.client, client, { isSecret: true });
+  await planWholeFile(plan, journal, FILES.etcdctl, etcdctlText(cluster));
+}
+
+async function refuseRunningHelper(run: RunCommand): Promise<void> {
+  const running = await readRunningLock(run);
+  if (running === 'down' || (running.lock !== undefined && parseLockString(running.lock).kind !== 'helper'))
+    return;
+  throw new SetupError(
+    'join-running',
+    `the member needs its own ${FILES.ca}, and CTDB may be using the keys there for another etcd`,
+    'use the bundle of that etcd; to change to this one, stop CTDB on all nodes first',
+  );
+}

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkVersions } from '../../../src/commands/join/versions.ts';
+
+for (const [minor, etcdserver, etcdcluster, fits] of [
+  [6, '3.4.23', '3.4.0', false],
+  [6, '3.4.23', 'not_decided', false],
+  [4, '3.6.6', 'not_decided', false],
+  [4, '3.5.16', '3.5.0', false],
+  [6, '3.5.16', '3.5.0', true],
+  [5, '3.5.30', '3.5.0', true],
+  // In the middle of an upgrade, and before all first members have started.
+  [4, '3.5.16', '3.4.0', true],
+  [5, '3.5.16', '3.0.0', true],
+])
+  test(`etcd 3.${minor} ${fits ? 'joins' : 'does not join'} ${etcdserver} in a cluster of ${etcdcluster}`, () => {
+    const check = () =>
+      checkVersions({ path: '/usr/bin/etcd', minor }, [{ host: 'a', etcdserver, etcdcluster }]);
+    if (fits) check();
+    else assert.throws(check, { id: 'join-version' });
+  });
