@@ -94,7 +94,7 @@ export function* checkFenceSettings(facts: Facts): Findings {
     );
 }
 
-/** Each fence takes its own keepalive for that of the others. */
+/** All fences count with the shortest keepalive, but one of release 1.3.0 only with its own. */
 export function* checkSameKeepalive({ ctdb, knownNodes }: Facts): Findings {
   if (ctdb?.tunables === undefined) return;
   const own = keepaliveText(ctdb.tunables);
@@ -106,7 +106,7 @@ export function* checkSameKeepalive({ ctdb, knownNodes }: Facts): Findings {
   if (others.length > 0)
     yield warning(
       'ctdb-keepalive-differs',
-      `this node has ${own}, and ${others.join(', and ')}: one node can give another up before that one has stopped`,
+      `this node has ${own}, and ${others.join(', and ')}: the shortest counts, and a node of an earlier release can be given up before it has stopped`,
       'set the same in ctdb.tunables on all nodes, and with ctdb setvar where CTDB runs',
     );
 }

@@ -38,12 +38,12 @@ function fencedLimitsOf(facts: Facts): SilenceLimits | undefined {
   return silenceLimitsOf(ctdb.tunables, facts);
 }
 
-/** Each fence counts with the limits of its own node, and takes them for those of the others. */
+/** A fence learns the tunables of the other nodes, but not their `tcp_retries2`. */
 export function* checkUndercutKeepalive(facts: Facts): Findings {
   const limits = fencedLimitsOf(facts);
   if (limits === undefined) return;
   const { keepaliveMs, controlTimeoutMs, tcpRetries } = limits;
-  const effect = `before the keepalive's ${seconds(keepaliveMs)}, so a shorter fault stops this node, and a node with a higher value can lose writes`;
+  const effect = `before the keepalive's ${seconds(keepaliveMs)}, so a shorter fault stops a node`;
   if (tcpRetries === undefined) {
     if (facts.fenceRisks !== undefined)
       yield warning(
@@ -56,7 +56,7 @@ export function* checkUndercutKeepalive(facts: Facts): Findings {
     while (tcpTimeoutMs(enough) < keepaliveMs) enough += 1;
     yield warning(
       'ctdb-undercut',
-      `with net.ipv4.tcp_retries2 = ${tcpRetries} the kernel gives a silent node up after ${seconds(tcpTimeoutMs(tcpRetries))}, ${effect}`,
+      `with net.ipv4.tcp_retries2 = ${tcpRetries} the kernel gives a silent node up after ${seconds(tcpTimeoutMs(tcpRetries))}, ${effect}, and one with a higher value can lose writes`,
       `set net.ipv4.tcp_retries2 to ${enough} or more on all nodes, or shorten the keepalive`,
     );
   }
@@ -78,7 +78,7 @@ export function* checkLongRecovery(facts: Facts): Findings {
     yield warning(
       'ctdb-recovery-loop',
       `at ${loop.at} the fence aborted a recovery again and again, because nodes were silent for too long in it, and the next recovery can go the same way`,
-      `run ${loop.command}, and set the same in ctdb.tunables on all nodes`,
+      `put these values into ctdb.tunables on all nodes, and run: ${loop.command}`,
     );
     return;
   }

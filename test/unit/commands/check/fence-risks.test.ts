@@ -55,7 +55,7 @@ for (const [changes, ids, text = /^/] of [
   [{ risks: database(2_800) }, 'ctdb-long-recovery'],
   [{ tunables: FAST, risks: { lastRecoveryMs: 5_900 } }, ''],
   [{ tunables: FAST, risks: { lastRecoveryMs: 13_000 } }, 'ctdb-long-recovery', / 13 s/],
-  [{ tunables: FAST, report: LOOP, risks: database(510) }, 'ctdb-recovery-loop', /run the command/],
+  [{ tunables: FAST, report: LOOP, risks: database(510) }, 'ctdb-recovery-loop', /the command$/],
   [{ report: LOOP }, ''],
   [{ config: { fence: false }, risks: { ...database(9_000), ...CEPH } }, ''],
 
