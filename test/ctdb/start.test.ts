@@ -41,6 +41,8 @@ for (const release of SHORT ? ['bookworm'] : ['bookworm', 'trixie', 'bullseye'])
     assert.ok(took.atMs - first.atMs > (waitS - 1) * 1_000);
     await ctdb.allOk([node]);
     assert.deepEqual(node.log.grep(BANNED), []);
+    const [{ value }] = await etcd.keys(`/_locks/_ctdb/START${clusters}/`);
+    assert.equal(JSON.parse(value).addresses, node.address);
   });
 
 void describe('a cold start with the default profile', () => {
