@@ -92,7 +92,7 @@ const ROWS = {
   return: {
     title: 'another node returns from a pause, fast profile',
     profile: 'fast',
-    lastsS: 38,
+    lastsS: 26,
     role: 'other',
     countsReturn: true,
     fault: async (trial, node) => {
@@ -131,13 +131,13 @@ The run fails when our lock loses a record, lets a file be granted twice, or sto
   process.exit(values.help ? 0 : 2);
 }
 
-/** Resolves when no client has paused for 1 s in the last 1.5 s. */
-const untilServed = (clients) =>
-  waitFor(
-    'all clients write again',
-    () => clients.saw(Date.now() - 1_500, Date.now()).every(({ pauseS }) => pauseS < 1),
-    { withinMs: 120_000, everyMs: 250 },
-  );
+/** Resolves when no client has paused for 1 s in 1.5 s that lie wholly after the call: a pause may just have begun. */
+function untilServed(clients) {
+  const earliestMs = Date.now() + 1_500;
+  const isServed = () =>
+    Date.now() > earliestMs && clients.saw(Date.now() - 1_500, Date.now()).every(({ pauseS }) => pauseS < 1);
+  return waitFor('all clients write again', isServed, { withinMs: 120_000, everyMs: 250 });
+}
 
 /** The pause ends before the node comes back, whose recovery is another event. */
 async function measure(bed, row) {
