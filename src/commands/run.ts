@@ -49,8 +49,9 @@ export async function runCommand(args: Args, runtime: CommandRuntime): Promise<C
     const line = failureLine(error);
     if ('json' in args.options && args.options.json)
       out.write(`${JSON.stringify({ state: 'unknown', error: line })}\n`);
-    // The message of a ConfigError is a full sentence.
-    err.write(error instanceof ConfigError ? `${line}\n` : `${COMMANDS[args.command].failure}: ${line}\n`);
+    // What the helper logs too is a full sentence already.
+    const isSentence = error instanceof ConfigError || line.startsWith('Cannot ');
+    err.write(isSentence ? `${line}\n` : `${COMMANDS[args.command].failure}: ${line}\n`);
   }
   if (out.failure === undefined || out.failure.isUnread) return status;
   err.write(`${out.failure.line}\n`);

@@ -158,6 +158,16 @@ test('status without any member that answers says why, and that this node is fen
   assert.equal(stderr, `Cannot find the holder of the lock: ${error}\n`);
 });
 
+test('a failure that is a sentence of its own gets no second "Cannot"', async () => {
+  await using cluster = await EtcdCluster.start();
+  await using bench = await LockBench.make(cluster);
+  await bench.configure({ netbios_name: undefined });
+  const env = { ...bench.environment, PATH: `${await bench.script('testparm', 'exit 1')}:/usr/bin:/bin` };
+  const { stderr } = await runAdmin(['status'], env);
+  assert.match(stderr, /\[name-missing\]/);
+  assert.equal(stderr.match(/Cannot/g).length, 1, stderr);
+});
+
 test('status and release on a member without a majority name the missing raft leader', async () => {
   await using cluster = await EtcdCluster.start({ release: '3.5-trixie', members: 3 });
   await using bench = await LockBench.make(cluster);

@@ -1,4 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
+import { formatDuration } from '../../../cli/output.ts';
 import type { Probe } from '../../../inspect/endpoint.ts';
 import { faultOf, nameInLine, shortName } from '../../../inspect/tls/certificate.ts';
 import type { Facts } from '../../../inspect/facts.ts';
@@ -22,8 +23,11 @@ function expiry(
   endpoint = '',
 ): Finding {
   const days = daysLeft(validToDate.getTime(), wallNowMs);
-  if (days < 0) return warning('tls-ended', `${what}, expired ${-days} days ago`, remedy, endpoint);
-  const message = `${what}, ${days} days left`;
+  if (days < 0) {
+    const ago = formatDuration(wallNowMs - validToDate.getTime());
+    return warning('tls-ended', `${what}, expired ${ago} ago`, remedy, endpoint);
+  }
+  const message = `${what}, ${days} day${days === 1 ? '' : 's'} left`;
   return days < EXPIRY_WARNING_DAYS
     ? warning('tls-ends', message, remedy, endpoint)
     : ok('tls-days', message, endpoint);
