@@ -1,14 +1,12 @@
 /** What `join` has recorded on this machine, for the commands that do not change it. */
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { clusterIdText } from '../base/ids.ts';
-import { clientUrl, type Cluster, membersOf } from '../bundle/cluster.ts';
+import { clientUrl, type Cluster, membersOf, type Node } from '../bundle/cluster.ts';
 import { readCluster } from '../bundle/format.ts';
 import { ConfigFile } from '../config/file.ts';
 import { parseLine } from '../config/line.ts';
 import { ctdbFile } from '../ctdb/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
-import { onPath } from '../setup/files.ts';
 import { FILES } from '../setup/layout.ts';
 import { readIfPresent } from '../setup/plan.ts';
 import type { CommandContext } from './context.ts';
@@ -21,8 +19,17 @@ export async function joinedCluster(): Promise<Cluster | undefined> {
   return existsSync(FILES.installed) ? readCluster(FILES.installed) : undefined;
 }
 
+/**
+ * The node whose member this machine runs.
+ * @throws {SetupError} when the member's settings cannot be read
+ */
+export async function ownMemberOf(cluster: Cluster): Promise<Node | undefined> {
+  const own = /^ETCD_NAME=(.*)/m.exec((await readIfPresent(FILES.settings))?.toString() ?? '')?.[1];
+  return membersOf(cluster).find(({ name }) => name === own);
+}
+
 /** The package installs a sample that has only comments. A file that cannot be read is left to the loader, which says why. */
-const isConfigured = (path: string): Promise<boolean> =>
+export const isConfigured = (path: string): Promise<boolean> =>
   readIfPresent(path).then(
     (bytes) => (bytes?.toString().split(/[\r\n]/) ?? []).some((line) => parseLine(line) !== undefined),
     () => true,
@@ -40,8 +47,7 @@ export async function withMemberOnly(
   if (configFile !== undefined || !existsSync(FILES.settings)) return context;
   if (await isConfigured(ctdbFile(context.env, 'etcd'))) return context;
   const cluster = await joinedCluster();
-  const settings = await onPath(FILES.settings, () => readFile(FILES.settings, 'utf8'));
-  const node = cluster?.nodes.find(({ name }) => name === /^ETCD_NAME=(.*)/m.exec(settings)?.[1]);
+  const node = cluster && (await ownMemberOf(cluster));
   if (cluster === undefined || node?.runsCtdb !== false) return context;
   const keys = {
     hosts: membersOf(cluster).map(clientUrl).join(', '),

@@ -4,7 +4,7 @@ import { ControlClient } from './control.ts';
 import type { Daemon, DaemonState } from './control-port.ts';
 
 /** Undefined when ctdbd has no socket, closes it, speaks another protocol, or has not let `talk` finish in time. */
-function withCtdbd<Result>(
+export function withCtdbd<Result>(
   ctdbdPid: number,
   timeoutMs: number | undefined,
   talk: (client: ControlClient, finish: (result: Result) => void) => void,

@@ -8,9 +8,12 @@ import { isDown, type NoAnswer, noAnswerOf } from '../ctdb/daemon.ts';
 import { type NodeRole, readLeaderRoles } from '../ctdb/leader-role.ts';
 import { type CtdbLeader, ctdbLeader } from '../ctdb/leader.ts';
 import { helperConfigPath, type LockString, parseLockString } from '../ctdb/lock-string.ts';
+import { type CtdbNode, listNodes } from '../ctdb/nodes.ts';
+import { readNodesOf } from '../ctdb/peer-nodes.ts';
 import { outputOf, runCtdb } from '../ctdb/tool.ts';
 import { readTunablesFiles } from '../ctdb/tunables-files.ts';
 import { readTunables, type Tunables } from '../ctdb/tunables.ts';
+import { findRefusedCallers } from './callers.ts';
 import type { ConfigFacts } from './config.ts';
 import { type CtdbService, inspectService } from './ctdb-service.ts';
 import { type FenceProcess, findFence } from './fence.ts';
@@ -44,8 +47,17 @@ export interface CtdbFacts {
   readonly roles?: readonly NodeRole[] | undefined;
   /** ctdbd runs, and does not show its nodes. */
   readonly areNodesUnknown?: boolean;
-  /** The other connected nodes, with their tunables if they answer. */
-  readonly peers?: readonly { readonly pnn: number; readonly tunables: Tunables | undefined }[];
+  /** The nodes that ctdbd would read now. Read only while it runs. */
+  readonly listedNodes?: readonly CtdbNode[] | 'unknown';
+  readonly refusedCallers?: readonly string[] | 'unknown';
+  readonly peers?: readonly Peer[];
+}
+
+/** Another connected node, with what it has answered. */
+interface Peer {
+  readonly pnn: number;
+  readonly tunables: Tunables | undefined;
+  readonly nodes: readonly CtdbNode[] | 'unknown';
 }
 
 export async function inspectCtdb(
@@ -88,22 +100,27 @@ async function inspectDaemon(
     ]);
     return { daemon, tunables, areTunablesUnknown: tunables === undefined, service, fence };
   }
-  const [leader, tunables, fence, roles] = await Promise.all([
+  const [leader, tunables, fence, roles, listed = [], refusedCallers] = await Promise.all([
     asksLeader ? ctdbLeader(run) : undefined,
     readTunables(run),
     findFence(run),
     readLeaderRoles(run),
+    listNodes(run),
+    findRefusedCallers(run),
   ]);
   const peers = await Promise.all(
     (roles ?? [])
       .filter(({ isThisNode, isDisconnected }) => !isThisNode && !isDisconnected)
-      .map(async ({ pnn }) => ({
-        pnn,
-        tunables: await readTunables(run, pnn),
-      })),
+      .map(async ({ pnn }) => {
+        const [theirs, nodes] = await Promise.all([readTunables(run, pnn), readNodesOf(run, pnn)]);
+        return { pnn, tunables: theirs, nodes: nodes ?? ('unknown' as const) };
+      }),
   );
   const unknown = { areTunablesUnknown: tunables === undefined, areNodesUnknown: roles === undefined };
-  return { daemon: { state: 'running', lock }, leader, tunables, fence, roles, peers, ...unknown };
+  // A list has at least this node.
+  const listedNodes = listed.length === 0 ? ('unknown' as const) : listed;
+  const nodes = { roles, listedNodes, refusedCallers, peers };
+  return { daemon: { state: 'running', lock }, leader, tunables, fence, ...nodes, ...unknown };
 }
 
 async function inspectOtherConfig(

@@ -24,6 +24,7 @@ import { type CallFailure, explain } from './explain.ts';
 import { type FenceRisks, inspectFenceRisks } from './fence-risks.ts';
 import { findFenceReport, type FoundReport } from './fence.ts';
 import { type HolderFacts, inspectHolder } from './holder.ts';
+import type { JoinedFacts } from './joined.ts';
 import { COMMAND_TIMEOUT_MS, type Lock, openLock } from './lock.ts';
 import { inspectSelinux, type SelinuxFacts } from './selinux.ts';
 import { findLoneStart } from './start.ts';
@@ -58,6 +59,7 @@ export interface Facts extends ConfigFacts, HolderFacts {
   ownMember?: string | undefined;
   /** For naming nodes. */
   knownNodes?: readonly KnownNode[];
+  joined?: JoinedFacts | undefined;
   ctdb?: CtdbFacts;
   fenceReport?: FoundReport | undefined;
   fenceRisks?: FenceRisks;

@@ -4,11 +4,13 @@ import { asDiagnostic, DiagnosticError } from '../../base/errors.ts';
 import { paint } from '../../cli/output.ts';
 import { type Args, choiceOf } from '../../cli/table.ts';
 import { type Facts, gatherFacts, type InspectionOptions } from '../../inspect/facts.ts';
+import { FILES } from '../../setup/layout.ts';
 import { type CommandContext, type CommandStatus, unlessInterrupted } from '../context.ts';
 import { withMemberOnly } from '../joined.ts';
 import { readKnownNodes } from '../node-name.ts';
 import { runChecks } from './checklist.ts';
 import { statusOf } from './finding.ts';
+import { hasNothingToTest, inspectJoined, isPrepared } from './joined-facts.ts';
 import { pluginResult } from './plugin.ts';
 import { reportBrief, reportJson, reportText } from './report.ts';
 
@@ -34,10 +36,15 @@ async function gather(
   context: CommandContext,
   how: InspectionOptions,
 ): Promise<void> {
+  if (options.config === undefined && isPrepared()) {
+    facts.joined = { state: 'prepared' };
+    if (await hasNothingToTest(context)) return;
+  }
   const naming = readKnownNodes(context.run).then((known) => (facts.knownNodes = known));
   const system = await withMemberOnly(context, options.config).catch(asDiagnostic);
   if (system instanceof DiagnosticError) Object.assign(facts, { configFailure: system });
   else await gatherFacts(facts, choiceOf(options), system, how);
+  if (facts.config?.tls.certFile === FILES.client) facts.joined ??= await inspectJoined(context);
   await naming;
 }
 

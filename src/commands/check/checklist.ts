@@ -8,8 +8,10 @@ import * as endpoints from './checks/endpoints.ts';
 import * as failover from './checks/failover.ts';
 import * as fence from './checks/fence.ts';
 import * as holder from './checks/holder.ts';
+import * as joined from './checks/joined.ts';
 import * as lease from './checks/lease.ts';
 import * as lockString from './checks/lock-string.ts';
+import * as nodeList from './checks/node-list.ts';
 import * as nodes from './checks/nodes.ts';
 import * as selinux from './checks/selinux.ts';
 import * as shares from './checks/shares.ts';
@@ -30,6 +32,7 @@ const CHECKS: readonly Check[] = [
   cluster.checkClusterId,
   cluster.checkRaftLeader,
   cluster.checkMembers,
+  joined.checkJoined,
   database.checkAlarms,
   database.checkSize,
   versions.checkVersions,
@@ -51,6 +54,8 @@ const CHECKS: readonly Check[] = [
   ctdb.checkDaemon,
   start.checkLoneStart,
   ctdb.checkLeader,
+  nodeList.checkNodeList,
+  nodeList.checkCallers,
   nodes.checkNodes,
   nodes.checkLeaderRoles,
   failover.checkOutage,
@@ -70,7 +75,10 @@ const CHECKS: readonly Check[] = [
 /** A warning that `accept_warnings` lists becomes a note. A problem stays one, whatever its identifier. */
 export function runChecks(facts: Facts): Finding[] {
   const accepted = facts.config?.acceptWarnings ?? [];
-  const findings = CHECKS.flatMap((check) => [...check(facts)]);
+  const findings = joined.withCausesFromJoin(
+    CHECKS.flatMap((check) => [...check(facts)]),
+    facts,
+  );
   return certificates.withRenewalByInit(findings, facts).map((finding) =>
     finding.verdict === 'warning' && accepted.includes(finding.id)
       ? {

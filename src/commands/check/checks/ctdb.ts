@@ -1,7 +1,10 @@
 import { describeContender } from '../../contender.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
+import type { HolderRecord } from '../../../lock/holder-record.ts';
+import { nodeName } from '../../node-name.ts';
 import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
+import { addressesInUse, IF_REFUSED, isAlone } from './nodes.ts';
 
 // CTDB's wait for its own check of the lock (samba, ctdb/server/ctdb_recover.c). The helper answers within 4 s.
 const LEAST_LEADER_TIMEOUT_S = 5;
@@ -69,8 +72,8 @@ function notRunning({ service, lockString }: CtdbFacts, isLockFree: boolean): Fi
     return note('ctdb-stopped', 'CTDB is not running on this node');
   return (service.isWanted && isLockFree ? problem : warning)(
     'ctdb-dead',
-    `CTDB is ${service.isWanted ? 'enabled and ' : ''}not running on this node${isLockFree ? ', and no other node leads' : ''}`,
-    'start it; if it fails, see its log and systemctl status ctdb',
+    `CTDB is ${service.isWanted ? 'enabled and ' : ''}not running on this node${isLockFree ? ', and nobody holds the lock that it names' : ''}`,
+    `${isLockFree ? 'if CTDB runs on another node, first make the cluster lock here the same as ctdb getreclock there; ' : ''}start it, and if it fails, see its log and systemctl status ctdb`,
   );
 }
 
@@ -86,12 +89,12 @@ function takesThisLock({ ctdb, name, directory }: Facts): boolean {
 
 /** CTDB should have a leader exactly while the lock is held. */
 export function* checkLeader(facts: Facts): Findings {
-  const { ctdb, view, leaderWhileFree, wallNowMs } = facts;
+  const { ctdb, view, leaderWhileFree, wallNowMs, knownNodes } = facts;
   if (!takesThisLock(facts)) return;
   if (leaderWhileFree?.kind === 'leader')
     yield problem(
       'ctdb-rival',
-      `CTDB's leader is node ${leaderWhileFree.pnn}, but the lock that this node is set up for is free: node ${leaderWhileFree.pnn} uses a different lock (split brain)`,
+      `CTDB's leader is ${nodeName({ pnn: leaderWhileFree.pnn }, knownNodes)}, but the lock that this node is set up for is free: the leader uses a different lock (split brain)`,
       'set hosts, lock_prefix and locks_dir to the same on all nodes',
     );
   if (leaderWhileFree?.kind === 'none')
@@ -101,14 +104,24 @@ export function* checkLeader(facts: Facts): Findings {
       'run ctdb nodestatus all',
     );
   const holder = view?.contenders[0];
-  if (
-    holder?.record &&
-    ctdb?.leader?.kind === 'none' &&
-    wallNowMs - Date.parse(holder.record.since) >= ELECTION_MS
-  )
-    yield problem(
-      'ctdb-rival',
-      `CTDB here has no leader, and the lock is held by ${describeContender(holder)}: ctdbd hangs there, the nodes do not reach each other, or another cluster uses the same name`,
-      'check CTDB there and the network between the nodes; if the holder belongs to another cluster, give that cluster its own --directory',
-    );
+  if (!holder?.record || ctdb?.leader?.kind !== 'none') return;
+  if (wallNowMs - Date.parse(holder.record.since) < ELECTION_MS) return;
+  const [cause, remedy] = rivalOf(holder.record, facts);
+  const message = `CTDB here has no leader, and the lock is held by ${describeContender(holder, knownNodes)}`;
+  yield problem('ctdb-rival', `${message}: ${cause}`, remedy);
+}
+
+function rivalOf({ addresses }: HolderRecord, facts: Facts): [cause: string, remedy: string] {
+  const otherCluster = 'if the holder belongs to another cluster, give that cluster its own --directory';
+  const inUse = addressesInUse(facts);
+  if (inUse.length > 0 && addresses?.some((address) => inUse.includes(address)) === false)
+    return [
+      'ctdbd here does not know that node, which is retired, new, or of another cluster with the same name',
+      `stop CTDB there; ${otherCluster}`,
+    ];
+  if (isAlone(facts)) return ['that node does not let this one in', IF_REFUSED];
+  return [
+    'ctdbd hangs there, the nodes do not reach each other, or another cluster uses the same name',
+    `check CTDB there and the network between the nodes; ${otherCluster}`,
+  ];
 }

@@ -1,40 +1,65 @@
 /** The other nodes, as this node's ctdbd sees them. */
 import type { Facts } from '../../../inspect/facts.ts';
+import { nodeName } from '../../node-name.ts';
 import { describeNodesDown } from '../../nodes-down.ts';
 import { type Findings, problem, warning } from '../finding.ts';
 
-export function* checkNodes({ config, ctdb }: Facts): Findings {
+const namesOf = (pnns: readonly number[], { knownNodes }: Facts): string =>
+  pnns.map((pnn) => nodeName({ pnn }, knownNodes)).join(' and ');
+
+/** ctdbd cannot tell whether the others are down, cut off, or refuse it. */
+export function isAlone({ ctdb }: Facts): boolean {
+  const others = (ctdb?.roles ?? []).filter(({ isThisNode }) => !isThisNode);
+  return others.length > 0 && others.every(({ isDisconnected }) => isDisconnected);
+}
+
+/** The addresses that ctdbd lists, here or on a connected node. This node may be the one that has missed a change. */
+export function addressesInUse({ ctdb }: Facts): string[] {
+  const theirs = (ctdb?.peers ?? []).flatMap(({ nodes }) => (typeof nodes === 'object' ? nodes : []));
+  return [...(ctdb?.roles ?? []), ...theirs].map(({ address }) => address);
+}
+
+export const IF_REFUSED =
+  'on a new node, stop CTDB until another node has run ctdb reloadnodes; on a retired one, disable it; otherwise check the network and port 4379';
+
+export function* checkNodes(facts: Facts): Findings {
+  const { config, ctdb, knownNodes } = facts;
   const { roles = [], peers = [], areNodesUnknown } = ctdb ?? {};
-  const silent = peers.filter(({ tunables }) => tunables === undefined).map(({ pnn }) => pnn);
+  const silent = peers
+    .filter(({ tunables, nodes }) => tunables === undefined || nodes === 'unknown')
+    .map(({ pnn }) => pnn);
   if (areNodesUnknown === true || silent.length > 0)
     yield warning(
       'ctdb-unknown',
-      `cannot find out the state of ${areNodesUnknown === true ? 'the other nodes' : `node ${silent.join(' and node ')}`}: a node is silent, or this one is cut off`,
+      `cannot find out the state of ${areNodesUnknown === true ? 'the other nodes' : namesOf(silent, facts)}: a node is silent, or this one is cut off`,
       'run ctdb status',
     );
-  const down = describeNodesDown(roles);
+  const down = describeNodesDown(roles, knownNodes);
   if (down === '') return;
   const isMissed = roles.some(({ isDisconnected }) => isDisconnected);
   // The others cannot tell a dead node from one that holds the lock behind a partition.
   const isFenced = config?.fence === true && ctdb?.lockString.kind === 'helper';
+  const start = isAlone(facts)
+    ? `start CTDB there; if it runs, it does not let this node in: ${IF_REFUSED}`
+    : 'start CTDB there, or retire a node that is gone for good';
   yield warning(
     'ctdb-node-down',
     down + (isMissed && isFenced ? ': the next outage of etcd stops the other nodes' : ''),
     isMissed
-      ? 'start CTDB there, or retire a node that is gone for good'
+      ? start
       : "see CTDB's log there; a fenced node comes back by itself, any other with ctdb unban or ctdb continue",
   );
 }
 
 /** A failover needs a second node that may lead. */
-export function* checkLeaderRoles({ ctdb }: Facts): Findings {
-  const roles = ctdb?.roles ?? [];
+export function* checkLeaderRoles(facts: Facts): Findings {
+  const roles = facts.ctdb?.roles ?? [];
   const [first, second] = roles.filter(({ mayLead }) => mayLead === true);
   const off = roles.filter(({ mayLead }) => mayLead === false).map(({ pnn }) => pnn);
   if (second !== undefined || off.length === 0) return;
   yield (first === undefined ? problem : warning)(
     'ctdb-roles',
-    `${first === undefined ? 'no connected node' : `only node ${first.pnn}`} may lead: the leader role is off on node ${off.join(' and node ')}`,
+    `${first === undefined ? 'no connected node' : `only ${namesOf([first.pnn], facts)}`} may lead: the leader role is off on ${namesOf(off, facts)}`,
     'unless a handover is under way, run ctdb setleaderrole on there, and see leader capability in ctdb.conf',
   );
 }

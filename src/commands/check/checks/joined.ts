@@ -1,0 +1,95 @@
+/** Compares what `join` has installed with this release, and with the members that etcd has. */
+import { EtcdError } from '../../../base/errors.ts';
+import { PROGRAM } from '../../../cli/table.ts';
+import type { Facts } from '../../../inspect/facts.ts';
+import type { MemberService } from '../../../inspect/joined.ts';
+import { SERVICE } from '../../../setup/layout.ts';
+import { type Finding, type Findings, finding, problem, warning } from '../finding.ts';
+import { clusterIdsOf, memberListOf } from './cluster.ts';
+
+const JOIN = `run ${PROGRAM} join with this node's latest bundle`;
+
+// Before its first start, etcd waits up to 10 s for each peer. One that has run for longer is in no loop.
+const SHORT_RUN_MS = 30_000;
+
+export function* checkJoined(facts: Facts): Findings {
+  const { joined } = facts;
+  if (joined?.state === 'prepared')
+    yield warning(
+      'joined-prepared',
+      'join has only prepared this node, or was interrupted: its etcd is not in use yet, and is not tested here',
+      'when join --prepare exits with 0 on every node, stop CTDB on all, and run join without --prepare on each',
+    );
+  if (joined?.state === 'unreadable') yield finding('warning', joined.failure, 'joined');
+  if (joined?.state !== 'joined') return;
+  const { added, removed } = changesOf(facts);
+  if (joined.own !== undefined && removed.includes(joined.own.name))
+    yield problem(
+      'joined-retired',
+      `etcd has removed the member of this node, ${joined.own.name}: the node is retired, and its CTDB can take the lock from the cluster`,
+      `run systemctl disable --now ctdb, then ${PROGRAM} leave; if it is not retired, see how to replace a node`,
+    );
+  else if (added.length + removed.length > 0) {
+    const changes = [...added.map((name) => `added ${name}`), ...removed.map((name) => `removed ${name}`)];
+    yield warning(
+      'joined-behind',
+      `etcd has ${changes.join(' and ')} since the last join on this node`,
+      JOIN,
+    );
+  } else if (joined.outdatedFiles.length > 0)
+    yield warning(
+      'joined-outdated',
+      `join of this release would change ${joined.outdatedFiles.join(', ')}`,
+      `${JOIN}; your own settings belong in local.env, or in a drop-in of your own`,
+    );
+}
+
+/** The names of the members that have come and gone since the last `join`. None while that cannot be told. */
+function changesOf(facts: Facts): { added: string[]; removed: string[] } {
+  const { joined, view } = facts;
+  const listed = memberListOf(facts);
+  // Without a quorum, the list of members may be out of date.
+  const isCurrent = view !== undefined && listed !== undefined && !(listed instanceof EtcdError);
+  if (joined?.state !== 'joined' || !isCurrent || clusterIdsOf(facts).join() !== joined.clusterId)
+    return { added: [], removed: [] };
+  // `join` refuses a bundle with a learner. A member that has never started has no URL, and can lack its name.
+  const added = listed.filter(
+    ({ isLearner, clientUrls }) =>
+      !isLearner && clientUrls.length > 0 && !joined.members.some(({ url }) => clientUrls.includes(url)),
+  );
+  const removed = joined.members.filter(
+    (member) => !listed.some(({ name }) => [member.name, ''].includes(name)),
+  );
+  return { added: added.map(({ name }) => name), removed: removed.map(({ name }) => name) };
+}
+
+/** On a node from `join`, an edit of `hosts` is never the remedy. This drops or rewrites the findings that advise one. */
+export function withCausesFromJoin(findings: readonly Finding[], facts: Facts): readonly Finding[] {
+  const { joined } = facts;
+  if (joined?.state !== 'joined') return findings;
+  const { added, removed } = changesOf(facts);
+  const gone = joined.members
+    .filter(({ name }) => removed.includes(name))
+    .map(({ url }) => new URL(url).host);
+  return findings.flatMap((one) => {
+    if (one.id === 'members-missing' && added.length > 0) return [];
+    if (!one.id.startsWith('net-')) return one;
+    if (gone.includes(one.endpoint)) return [];
+    return one.endpoint === joined.own?.endpoint ? { ...one, ...whyDown(joined.own.service) } : one;
+  });
+}
+
+function whyDown({ subState, restarts, startedAgoMs }: MemberService): Partial<Finding> {
+  if (subState?.startsWith('auto-restart') === true || (restarts > 1 && startedAgoMs < SHORT_RUN_MS))
+    return {
+      id: 'joined-member',
+      message: 'the member on this machine exits after each start',
+      remedy: `see journalctl -u ${SERVICE}; if its data is lost, damaged or from a snapshot, ${JOIN}, which says how to replace it`,
+    };
+  if (subState !== 'dead' && subState !== 'failed') return {};
+  return {
+    id: 'joined-member',
+    message: 'the member on this machine is stopped',
+    remedy: `run systemctl enable --now ${SERVICE}`,
+  };
+}

@@ -1,0 +1,17 @@
+import type { RunCommand } from '../base/command.ts';
+import { withCtdbd } from './announce.ts';
+import type { CtdbNode } from './nodes.ts';
+import { outputOf, runCtdb } from './tool.ts';
+
+const TIMEOUT_MS = 3_000;
+
+/**
+ * The list of nodes that the ctdbd of another node works with. The tool `ctdb` shows the local one, also with `-n`.
+ * Undefined when that node does not answer.
+ */
+export async function readNodesOf(run: RunCommand, pnn: number): Promise<readonly CtdbNode[] | undefined> {
+  const ctdbdPid = Number(outputOf(await runCtdb(run, ['getpid'])));
+  return withCtdbd<readonly CtdbNode[] | undefined>(ctdbdPid, TIMEOUT_MS, (client, finish) => {
+    client.readNodesOf(pnn, finish);
+  });
+}

@@ -1,0 +1,28 @@
+import type { Diagnostic } from '../base/diagnostic.ts';
+
+/** What `join` has installed on this machine. */
+export type JoinedFacts =
+  /** By `--prepare`, or by a first run that was interrupted. */
+  | { readonly state: 'prepared' }
+  | { readonly state: 'unreadable'; readonly failure: Diagnostic }
+  | {
+      readonly state: 'joined';
+      /** A decimal uint64. */
+      readonly clusterId: string;
+      /** As of the last `join`, with their client URLs. */
+      readonly members: readonly { readonly name: string; readonly url: string }[];
+      /** The addresses of retired nodes. */
+      readonly retired: readonly string[];
+      /** The member on this machine. */
+      readonly own:
+        { readonly name: string; readonly endpoint: string; readonly service: MemberService } | undefined;
+      readonly outdatedFiles: readonly string[];
+    };
+
+/** The member's unit, as systemd shows it. */
+export interface MemberService {
+  /** Such as `running`, `auto-restart` or `dead`. Undefined when systemd does not say. */
+  readonly subState: string | undefined;
+  readonly restarts: number;
+  readonly startedAgoMs: number;
+}
