@@ -78,7 +78,7 @@ describe('two nodes and a vote', () => {
   test('a node that is listed and was never installed is a warning', async (t) => {
     await east.until('ctdb_etcd_lock status || [ $? = 1 ]');
     await east.run('systemctl enable --now ctdb');
-    await east.until('ctdb -T 5 nodestatus');
+    await east.until('ctdb_etcd_lock check | grep -q ctdb-alone');
     assert.ok((await complaints(t, east)).includes('warning ctdb-node-down'));
   });
 

@@ -151,6 +151,8 @@ describe('a cluster with a lock file', () => {
       assert.match((await onAll(dryRun))[0], /- recovery lock = /);
       assert.equal((await nodes[0].try(prepare)).status, 1);
       await Promise.all(nodes.map((node) => node.until(prepare.replace('fs1', node.name))));
+      const { status, output } = await nodes[0].try('ctdb_etcd_lock check');
+      assert.deepEqual([status, output.match(/\[[a-z-]+\]/g)], [1, ['[joined-prepared]']]);
     });
     t.diagnostic(`longest pause: ${seconds.toFixed(1)} s`);
     assert.equal(await generation(), old);

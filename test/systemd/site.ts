@@ -1,0 +1,195 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { built, DEB } from '../package/built.ts';
+import { pageBlock } from '../support/page-blocks.ts';
+import { runChecked } from '../support/processes.ts';
+import { Machine } from './machine.ts';
+
+export const PUBLIC_ADDRESS = '10.0.0.100';
+const SMB_CONF =
+  '[global]\nclustering = yes\nnetbios name = FILES\n[files]\npath = /srv/files\nread only = no\n';
+
+/** A cluster, and the machine of its administrator, where `init` runs. */
+export class Site {
+  nodes = [];
+  /** Machines with the packages that have not joined, by their numbers. */
+  #spares = new Map();
+  #release;
+  #directory;
+
+  /**
+   * @param count so many machines are installed at once
+   * @param storage with it, the nodes run smbd, and this directory stands in for the cluster file system
+   */
+  static async create(release, count, storage) {
+    const site = Object.assign(new Site(), { storage });
+    site.#release = release;
+    [site.admin] = await Promise.all([
+      site.#makeMachine('admin', 50, storage === undefined ? '' : 'smbclient'),
+      ...listOf(count).map(async (_, index) => site.#spares.set(index + 1, await site.#makeNode(index + 1))),
+    ]);
+    return site;
+  }
+
+  async #makeMachine(name, number, packages) {
+    const machine = await Machine.create(this.#release, name, `10.0.0.${number}`);
+    machine.receive(process.env.DEB ?? built(DEB));
+    await machine.run(`echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/quick
+      apt-get install -y --no-install-recommends ${packages}; dpkg -i ctdb-etcd-lock_*.deb`);
+    return machine;
+  }
+
+  /** A node that has not joined yet. */
+  async install(number) {
+    const node = this.#spares.get(number) ?? (await this.#makeNode(number));
+    this.#spares.delete(number);
+    this.nodes.push(node);
+    return node;
+  }
+
+  async #makeNode(number) {
+    const samba = this.storage === undefined ? '' : 'samba ethtool openssh-server rsync';
+    const node = await this.#makeMachine(`fs${number}`, number, `etcd-server etcd-client ${samba}`);
+    if (this.storage === undefined) return node;
+    mkdirSync(join(node.root, 'srv/files'));
+    await runChecked('mount', ['--bind', this.storage, join(node.root, 'srv/files')]);
+    await node.run(
+      "systemctl disable --now smbd nmbd; mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519",
+    );
+    return node;
+  }
+
+  /** Samba on one of the first nodes, as in the first share. */
+  async configure(node) {
+    writeFileSync(join(node.root, 'etc/samba/smb.conf'), SMB_CONF);
+    await node.run(`useradd --uid 2000 alice; chown alice /srv/files
+      echo ${PUBLIC_ADDRESS}/24 eth0 >/etc/ctdb/public_addresses; ctdb event script enable legacy 50.samba`);
+  }
+
+  async #authorize(source, node) {
+    await node.run(`echo '${(await source.run('cat .ssh/id_ed25519.pub')).trim()}' >>.ssh/authorized_keys`);
+  }
+
+  /** A later node, which gets Samba's files by "Prepare a new machine". */
+  async prepare(number) {
+    const [source] = this.nodes;
+    const node = await this.install(number);
+    await this.#authorize(source, node);
+    await source.run(
+      `export HOME=/root\n${pageBlock('sh new-machine').replaceAll('10.0.0.4', node.address)}`,
+    );
+    return node;
+  }
+
+  /** Runs a block of the page that has `onnode`, until it succeeds. */
+  async onFirstNode(block) {
+    const [first] = this.nodes;
+    for (const node of this.nodes) await this.#authorize(first, node);
+    await first.run(`ssh-keyscan ${this.nodes.map(({ address }) => address).join(' ')} >>.ssh/known_hosts`);
+    return first.until(`export HOME=/root\n${pageBlock(`sh ${block}`)}`);
+  }
+
+  /** Moves the public address to the node, and has the client write a file through it. */
+  async writeThrough(node) {
+    await node.until(`ctdb moveip ${PUBLIC_ADDRESS} $(ctdb pnn); ip -o address | grep -F ${PUBLIC_ADDRESS}/`);
+    const text = `through ${node.name} at ${Date.now()}`;
+    await this.admin.until(`echo ${text} >through; ip neighbor flush all
+      timeout 10 smbclient //${PUBLIC_ADDRESS}/files -U alice%secret -c 'put through'`);
+    assert.equal(readFileSync(join(this.storage, 'through'), 'utf8'), `${text}\n`);
+    await node.run(`ip -o address | grep -F ${PUBLIC_ADDRESS}/`);
+  }
+
+  node(name) {
+    return this.nodes.find((node) => node.name === name);
+  }
+
+  async destroy(node) {
+    this.nodes = this.nodes.filter((one) => one !== node);
+    await node.destroy();
+  }
+
+  async destroyAll() {
+    await Promise.all(
+      [this.admin, ...this.nodes, ...this.#spares.values()].map((machine) => machine.destroy()),
+    );
+  }
+
+  /** @param list the nodes, in place of those that the command has */
+  init(command, list) {
+    this.#directory = /--out (\S+)/.exec(command)?.[1];
+    return this.admin.run(list === undefined ? command : command.replace(/ \w+=.*/, ` ${list.join(' ')}`));
+  }
+
+  /** Runs a command on a node, with its own bundle. */
+  runOn(node, command) {
+    if (command.includes('.bundle'))
+      node.receive(join(this.admin.root, 'root', this.#directory, `${node.name}.bundle`));
+    return node.run(command.replace(/\w+\.bundle/, `${node.name}.bundle`));
+  }
+
+  async start(nodes = this.nodes) {
+    for (const node of nodes) await this.runOn(node, 'ctdb_etcd_lock join fs1.bundle');
+    await Promise.all(nodes.map((node) => node.run('systemctl enable --now ctdb')));
+    await this.untilHealthy();
+  }
+
+  /** The steps of "Start over". */
+  async startOver(recipe) {
+    await this.init(pageBlock(`sh ${recipe}`));
+    await Promise.all(this.nodes.map((node) => node.run('systemctl stop ctdb')));
+    await Promise.all(this.nodes.map((node) => node.run(pageBlock('sh reset'))));
+    await this.start();
+  }
+
+  /**
+   * Runs each line of a recipe where its comment says.
+   * @param subject the new or retired node; undefined for a dead one
+   */
+  async follow(recipe, subject, list) {
+    const others = this.nodes.filter((node) => node !== subject);
+    const places = {
+      'the new node': [subject],
+      'the retired node': subject === undefined ? [] : [subject],
+      'the other nodes': others,
+      'one other node': others.slice(0, 1),
+    };
+    const [init, ...lines] = pageBlock(`sh ${recipe}`).trim().split('\n');
+    await this.init(init.replace('--out files', `--out ${this.#directory}`), list);
+    for (const [command, place] of lines.map((line) => line.split(/ +# on /)))
+      for (const node of places[place]) await this.runOn(node, command);
+    if (recipe === 'retire' && subject !== undefined) await this.destroy(subject);
+    await this.untilHealthy();
+  }
+
+  async untilHealthy() {
+    const isHealthy = 'ctdb -T 5 nodestatus; ctdb -T 5 status | grep NORMAL; ctdb_etcd_lock status';
+    await Promise.all(this.nodes.map((node) => node.until(isHealthy)));
+  }
+
+  /** What has to stay through a change, and the members that vote. */
+  async state(node = this.nodes.at(-1)) {
+    const { holder } = JSON.parse(await node.until('ctdb_etcd_lock status --json'));
+    const fields = await node.until('. /etc/ctdb-etcd/etcdctl.sh; etcdctl member list -w fields');
+    const members = [...fields.matchAll(/"Name" : "(.*)"[^]*?"IsLearner" : (\w+)/g)];
+    return {
+      clusterId: /"ClusterID" : (\d+)/.exec(fields)[1],
+      holder: holder.host,
+      lockRevision: holder.create_revision,
+      members: members.map(([, name, isLearner]) => (isLearner === 'true' ? 'learner' : name)).sort(),
+    };
+  }
+}
+
+export const listOf = (count, ...retired) =>
+  Array.from({ length: count }, (_, index) => `fs${index + 1}`).map(
+    (name, index) => `${name}=10.0.0.${index + 1}${retired.includes(name) ? ',retired' : ''}`,
+  );
+
+export async function setUp(site, count) {
+  const list = listOf(count);
+  for (const index of list.keys()) await site.configure(await site.install(index + 1));
+  await site.init(`ctdb_etcd_lock init --name FILES --out files ${list.join(' ')}`);
+  await site.start();
+  await site.nodes[0].run("printf 'secret\\nsecret\\n' | smbpasswd -s -a alice");
+}
