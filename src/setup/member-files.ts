@@ -50,7 +50,8 @@ RestartSec=2
 LimitNOFILE=65536
 NoNewPrivileges=yes
 ProtectSystem=strict
-ReadWritePaths=${STATE_DIRECTORY}
+# The directory is missing until the first ExecStartPre has run.
+ReadWritePaths=-${STATE_DIRECTORY}
 
 [Install]
 WantedBy=multi-user.target
