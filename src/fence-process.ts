@@ -83,7 +83,12 @@ async function watchCtdbd(
     isNamed = fence.isWatching;
   };
   // After a stall of this process, timers come before the answers that are waiting. `setImmediate` comes after them.
-  const stop = clock.every(STEP_MS, () => void setImmediate(step));
+  let firedAtMs = clock.now();
+  const stop = clock.every(STEP_MS, (nowMs) => {
+    if (nowMs - firedAtMs < 2 * STEP_MS) step();
+    else setImmediate(step);
+    firedAtMs = nowMs;
+  });
   step();
   const failure = await ended;
   isOpen = false;

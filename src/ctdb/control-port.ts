@@ -88,9 +88,10 @@ export interface DaemonListener {
 
 /** No call has a timeout: silence is what the fence measures. */
 export interface Daemon {
-  readState(onState: (state: DaemonState) => void): void;
-  /** One control only. Calls back if the flags of a node differ from those of the last state. */
-  checkNodes(onChange: () => void): void;
+  /** @param keepsSettings leaves out what only an administrator changes, and tells it as it was at the last reading */
+  readState(onState: (state: DaemonState) => void, keepsSettings?: boolean): void;
+  /** Far cheaper: whether the flags of a node or the recovery mode differ from the last state. */
+  checkState(onAnswer: (hasChanged: boolean) => void): void;
   /**
    * Calls back only if the other node's ctdbd has answered, with the silence that its tunables allow. That is Infinity until
    * the first pings have told of them.

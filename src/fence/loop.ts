@@ -13,7 +13,7 @@ import { Resets } from './resets.ts';
 import { type Cause, decide, type Verdict } from './rule.ts';
 import { StepDown } from './step-down.ts';
 import { Stop } from './stop.ts';
-import { BAN_S, PING_MS, QUIET_MS, RENEW_MS, STEP_MS } from './timing.ts';
+import { BAN_S, QUIET_MS, RENEW_MS } from './timing.ts';
 
 export interface FenceTools {
   readonly daemon: Daemon;
@@ -37,7 +37,6 @@ export class Fence implements DaemonListener {
   readonly #leaderCare: LeaderCare;
   readonly #reporter: Reporter;
   #stopWatching: Disposer | undefined;
-  #askedAtMs = -Infinity;
   #verdict: Verdict = 'serve';
   /** When the key `fence` was read for the present cause. */
   #readAtMs = -Infinity;
@@ -66,15 +65,23 @@ export class Fence implements DaemonListener {
     const nowMs = this.#tools.now();
     const { state, limits } = observer;
     const silentMs = observer.silentMs(nowMs);
-    this.#stop.step();
-    const isHurried = this.#stop.isFenced && this.#stop.phase !== 'frozen';
-    if (isHurried || nowMs - this.#askedAtMs >= PING_MS - STEP_MS / 2) this.#ask();
-    // A recovery can leave a stopped node out before the next ping is due.
-    else if (silentMs === 0) this.#tools.daemon.checkNodes(this.#ask);
+    const stop = this.#stop;
+    const isCalm = silentMs < QUIET_MS && observer.quietNodes(nowMs).length === 0;
+    // No row of the rule can fit before something changes. This is nearly all of the fence's life, so it has to be cheap.
+    const isAtRest =
+      isCalm &&
+      this.#verdict === 'serve' &&
+      !stop.isFenced &&
+      state?.isRecovering === false &&
+      this.#resets.isSettled;
+    stop.step();
+    if (stop.isFenced && stop.phase !== 'frozen') observer.ask(this.#onState);
+    else observer.check(this.#onState, isAtRest);
     if (state?.nodes.length !== 1) this.#leaderCare.step(silentMs, limits);
+    if (isCalm) this.close();
+    else this.#watchLock();
+    if (isAtRest) return;
 
-    if (silentMs >= QUIET_MS || observer.quietNodes(nowMs).length > 0) this.#watchLock();
-    else this.close();
     this.#follow();
     if (state !== undefined && this.#hasCause && silentMs >= limits.marginMs / 2)
       this.#stop.withoutCtdbd(state);
@@ -108,11 +115,6 @@ export class Fence implements DaemonListener {
         if (note.for.includes(pnn) && !isDisconnected) this.#tools.daemon.send(pnn, { ...note, for: [] });
     }
   }
-
-  readonly #ask = (): void => {
-    this.#askedAtMs = this.#tools.now();
-    this.#observer.ask(this.#onState);
-  };
 
   readonly #onState = (state: DaemonState): void => {
     const { daemon, now } = this.#tools;
@@ -193,7 +195,7 @@ export class Fence implements DaemonListener {
     // The addresses of an inactive node move only when CTDB has released them, because the leader still reaches it.
     this.#stop.begin(cause === 'fence-inactive' ? [] : state?.publicAddresses);
     if (cause === 'fence-ctdbd' && state !== undefined) this.#stop.withoutCtdbd(state);
-    this.#ask();
+    this.#observer.ask(this.#onState);
     // CTDB releases the lock of a banned node too, but not while its recovery daemon waits for silent nodes.
     if (cause === 'fence-unhealthy') this.#leaderCare.release();
     this.#reporter.onStop(cause, facts, state);

@@ -6,7 +6,7 @@ import type { Holder, Observation, Self } from './facts.ts';
 import { Link } from './link.ts';
 import type { LockView } from './lock-watch.ts';
 import type { Machine } from './machine.ts';
-import { type Limits, limitsOf, NEWS_MS } from './timing.ts';
+import { type Limits, limitsOf, NEWS_MS, PING_MS, SETTINGS_MS, STEP_MS } from './timing.ts';
 
 // A fence that has just started does not know for how long a node has been silent, so its first ping gets only this long.
 const FIRST_PING_MS = 1_250;
@@ -25,7 +25,7 @@ export const isInactive = ({ isStopped, banS, isRecovered, hasEverRecovered }: D
   isStopped || banS > 0 || (hasEverRecovered && !isRecovered);
 
 interface Tools {
-  readonly daemon: Pick<Daemon, 'readState' | 'ping'>;
+  readonly daemon: Pick<Daemon, 'readState' | 'checkState' | 'ping'>;
   readonly machine: Pick<Machine, 'tcpRetries'>;
   readonly now: () => number;
 }
@@ -36,8 +36,10 @@ export class Observer {
   #state: DaemonState | undefined;
   #limits = ASSUMED_LIMITS;
   #tcpRetries: number | undefined;
-  /** Since when the local ctdbd owes its state. */
+  /** Since when the local ctdbd owes an answer. */
   #askedAtMs: number | undefined;
+  #pingedAtMs = -Infinity;
+  #settingsAtMs = -Infinity;
   #lock: LockView | undefined;
   #readingSinceMs = 0;
   #broadcast: { readonly pnn: number; readonly atMs: number } | undefined;
@@ -82,18 +84,46 @@ export class Observer {
     return nowMs - (this.#askedAtMs ?? nowMs);
   }
 
-  /** Asks ctdbd for its state and pings the other nodes, unless it still owes the last state. */
+  /** Asks ctdbd for its state and pings the other nodes, unless it still owes an answer. */
   ask(onState: (state: DaemonState) => void): void {
     if (this.#askedAtMs !== undefined) return;
+    const nowMs = (this.#askedAtMs = this.#tools.now());
+    const keepsSettings = !this.#needsSettings(nowMs);
+    if (!keepsSettings) this.#settingsAtMs = nowMs;
     this.#tools.daemon.readState((state) => {
       const isFirst = this.#state === undefined;
       this.#askedAtMs = undefined;
       this.#update(state);
       if (isFirst) this.#ping(this.#tools.now() - Math.max(0, this.#limits.patienceMs - FIRST_PING_MS));
       onState(state);
+    }, keepsSettings);
+    this.#pingedAtMs = nowMs;
+    this.#ping(nowMs);
+  }
+
+  /**
+   * Like `ask`, but it reads the state only if that has changed, and pings only when due. It is for each step: a recovery can
+   * leave a stopped node out before the next ping.
+   * @param isAtRest the state is not needed with each ping
+   */
+  check(onState: (state: DaemonState) => void, isAtRest: boolean): void {
+    if (this.#askedAtMs !== undefined) return;
+    const nowMs = this.#tools.now();
+    const needsPing = nowMs - this.#pingedAtMs >= PING_MS - STEP_MS / 2;
+    if (needsPing && (!isAtRest || this.#needsSettings(nowMs))) {
+      this.ask(onState);
+      return;
+    }
+    this.#askedAtMs = nowMs;
+    this.#tools.daemon.checkState((hasChanged) => {
+      this.#askedAtMs = undefined;
+      if (hasChanged) this.ask(onState);
     });
-    this.#askedAtMs = this.#tools.now();
-    this.#ping(this.#askedAtMs);
+    if (needsPing) this.#ping((this.#pingedAtMs = nowMs));
+  }
+
+  #needsSettings(nowMs: number): boolean {
+    return nowMs - this.#settingsAtMs >= SETTINGS_MS - STEP_MS / 2;
   }
 
   #ping(sentAtMs: number): void {

@@ -37,6 +37,11 @@ export class Resets {
     return outranked !== undefined && this.#now() - outranked.atMs < NEWS_MS ? outranked.by : undefined;
   }
 
+  /** No ranks are being compared. */
+  get isSettled(): boolean {
+    return this.#partings.size === 0 && this.outrankedBy === undefined;
+  }
+
   /** This node does not serve, so it has no session from before any reset. */
   clear(): void {
     this.#serving = this.#outranked = undefined;

@@ -6,6 +6,9 @@ export const PING_MS = 500;
 /** Between two decisions, and between two readings of the lock. */
 export const STEP_MS = 250;
 
+/** Between two readings of what only an administrator changes. */
+export const SETTINGS_MS = 2_000;
+
 /** A node that owes an answer for this long is quiet. Only then does the fence read etcd. */
 export const QUIET_MS = 750;
 

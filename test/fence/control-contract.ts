@@ -91,7 +91,7 @@ export async function checkControlContract(bed) {
   await bed.stop();
   let hasChanged = false;
   await waitFor('the flags have changed', () => {
-    client.checkNodes(() => (hasChanged = true));
+    client.checkState((answer) => (hasChanged ||= answer));
     return hasChanged;
   });
   await until('the node is stopped', ({ isStopped }) => isStopped);

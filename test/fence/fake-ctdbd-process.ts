@@ -22,7 +22,7 @@ const state = {
     runState: 5,
     silent: [],
   },
-  ...{ bans: 0, rounds: 0, deferredS: 0, addressesOn: [0, 1], elections: 0, resignations: 0 },
+  ...{ bans: 0, checks: 0, deferredS: 0, addressesOn: [0, 1], elections: 0, resignations: 0 },
 };
 const change = (changes) => process.send({ state: Object.assign(state, changes) });
 
@@ -38,11 +38,11 @@ const v6 = (hex) => Buffer.concat([u32(10, 0), Buffer.from(hex, 'hex')], 28);
 /** By opcode: the data of the reply, or its status. */
 const CONTROLS = {
   1: () => u32(1, Number(state.generation === 1), 0),
-  5: () => {
-    change({ rounds: state.rounds + 1 });
-    return u32(state.generation, state.vnnMap.length, ...state.vnnMap);
+  5: () => u32(state.generation, state.vnnMap.length, ...state.vnnMap),
+  15: () => {
+    change({ checks: state.checks + 1 });
+    return Number(state.generation === 1);
   },
-  15: () => Number(state.generation === 1),
   35: () => 0,
   49: (data, to) =>
     state.flags[to] & 1 ? -1 : u32(state.tunables[data.toString('latin1', 4, data.length - 1)]),

@@ -105,10 +105,10 @@ export class FakeCtdbd {
     return this.until('a fence watches', () => this.fenceProcesses().find(isNew));
   }
 
-  /** Resolves when the fence has read the state so many more times. */
+  /** Resolves after so many more rounds of pings. The fence checks the recovery mode twice in each. */
   async rounds(count) {
-    const end = this.state.rounds + count;
-    await this.until(`the fence has asked ${count} times`, () => this.state.rounds >= end);
+    const end = this.state.checks + 2 * count;
+    await this.until(`the fence has asked ${count} times`, () => this.state.checks >= end);
   }
 
   lines(id) {

@@ -55,7 +55,7 @@ export class ModelNode {
   #nodeMap;
   /** Counts the changes of the node map. */
   #flags = 0;
-  #toldFlags;
+  #told = [];
   #freezesAtMs = 0;
   #workedAtMs = 0;
 
@@ -106,10 +106,13 @@ export class ModelNode {
     const daemon = {
       readState: (onState) =>
         this.#local.push(() => {
-          this.#toldFlags = this.#flags;
+          this.#told = [this.#flags, this.isRecovering];
           onState(this.state());
         }),
-      checkNodes: (onChange) => this.#local.push(() => this.#toldFlags === this.#flags || onChange()),
+      checkState: (onAnswer) =>
+        this.#local.push(() =>
+          onAnswer(this.#told[0] !== this.#flags || this.#told[1] !== this.isRecovering),
+        ),
       ping: (pnn, onAnswer) =>
         this.#local.push(() =>
           this.send(pnn, (other) => {

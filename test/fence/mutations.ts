@@ -117,7 +117,7 @@ export const MUTATIONS = [
   stop('a session that caches writes is killed', 'this.#endedAtMs - this.#causeAtMs >= DRAIN_MS', 'true'),
   stop('a ban ends while a session drains', " || this.#phase === 'draining'", ''),
   rule('a stop or a ban by others is no cause', 's.isNewlyInactive', 'false'),
-  loop('a stop is noticed only with the next ping', 'this.#tools.daemon.checkNodes(this.#ask)', 'void 0'),
+  observer('a stop is noticed only with the next reading', 'if (hasChanged) this.ask(onState);', ''),
   stop('a stopped node stays thawed', 'this.isFenced && state.isStopped && state.isRecovered', 'false'),
   observer(
     'a new fence forgets a stop',

@@ -1,6 +1,7 @@
 // What the fence does and tells, in which order. The model in test/fence judges whether that is safe.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { Fence } from '../../../src/fence/loop.ts';
 import { STEP_MS } from '../../../src/fence/timing.ts';
 import { addressOf, stateOf } from '../../fence/doubles.ts';
@@ -17,7 +18,7 @@ const without = (lost) =>
  */
 function run({ ms, stateAt, at = () => undefined, isEnabled = true, isLockFree = false, helpers = [] }) {
   let nowMs = 0;
-  let onView;
+  let onView, told;
   const [actions, reports, owed, reads] = [[], [], [], []];
   const ignore = () => undefined;
   const note = (action) => () => void actions.push([nowMs, action]);
@@ -27,8 +28,8 @@ function run({ ms, stateAt, at = () => undefined, isEnabled = true, isLockFree =
     log: { error: logged, notice: logged, detail: ignore },
     report: (changes) => reports.push(changes),
     daemon: {
-      readState: (on) => owed.push(on),
-      checkNodes: (on) => owed.push(() => on()),
+      readState: (on) => owed.push((state) => on((told = state))),
+      checkState: (on) => owed.push((state) => on(!isDeepStrictEqual(state, told))),
       ping: (_, on) => owed.push(() => on(Infinity)),
       ban: note('ban'),
       resign: note('resign'),
@@ -67,17 +68,17 @@ const leads = (pnn, untilMs) => (atMs, fence) => atMs > 0 && atMs < untilMs && f
 
 test('the sessions of a hung ctdbd stop at once, and are killed when its addresses have had a step to go', () => {
   assert.deepEqual(run({ ms: 5_000, stateAt: hangsAfterFirstAnswer }).actions, [
-    [4_500, 'suspend'],
-    [4_500, 'remove'],
-    [4_500, 'ban'],
-    [4_500, 'fence-ctdbd'],
-    [4_750, 'kill'],
+    [4_250, 'suspend'],
+    [4_250, 'remove'],
+    [4_250, 'ban'],
+    [4_250, 'fence-ctdbd'],
+    [4_500, 'kill'],
   ]);
 });
 
 test('no session stays suspended when ctdbd wakes before that step', () => {
-  const { timesOf } = run({ ms: 5_000, stateAt: (atMs) => (atMs === 0 || atMs >= 4_500 ? {} : undefined) });
-  assert.deepEqual([timesOf('suspend'), timesOf('kill')[0]], [[4_500], 4_750]);
+  const { timesOf } = run({ ms: 5_000, stateAt: (atMs) => (atMs === 0 || atMs >= 4_250 ? {} : undefined) });
+  assert.deepEqual([timesOf('suspend'), timesOf('kill')[0]], [[4_250], 4_500]);
 });
 
 test('the sessions of a ctdbd that has never answered are killed at once, and the log says that its addresses stay', () => {
