@@ -14,7 +14,6 @@ export interface ShareFacts {
 // testparm waits for CTDB when smb.conf includes the registry.
 const TIMEOUT_MS = 3_000;
 const LARGEST_FILE_BYTES = 65_536;
-const NOT_INSTALLED = 127;
 
 // Prints `[SHARE]<tab>NAME = VALUE` for what matters here: with many shares, the whole would be too long.
 const TESTPARM_SCRIPT = `all=$(testparm -s) || exit
@@ -35,6 +34,7 @@ export function isCacheOff(cephConf: string, user: string): boolean {
 
 export async function inspectShares(run: RunCommand): Promise<ShareFacts> {
   const outcome = await run('sh', ['-c', TESTPARM_SCRIPT], TIMEOUT_MS);
+  if (outcome.kind === 'missing') return { caching: [] }; // no Samba here
   if (outcome.kind !== 'exited')
     return {
       caching: [],
@@ -42,7 +42,7 @@ export async function inspectShares(run: RunCommand): Promise<ShareFacts> {
     };
   if (outcome.code !== 0) {
     const smbConf = /^Load smb config files from (.+)/m.exec(outcome.stderr)?.[1];
-    const hasNoSamba = outcome.code === NOT_INSTALLED || (smbConf !== undefined && !existsSync(smbConf));
+    const hasNoSamba = smbConf !== undefined && !existsSync(smbConf);
     return { caching: [], unknown: hasNoSamba ? undefined : `testparm fails: ${errorText(outcome.stderr)}` };
   }
   const shares = new Map<string, Map<string, string>>();

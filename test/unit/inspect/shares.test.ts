@@ -22,7 +22,7 @@ for (const [name, outcome, isUnknown] of [
   ['hangs', { kind: 'timeout' }, true],
   ['refuses smb.conf', exited(1, `Load smb config files from ${import.meta.filename}\n`), true],
   ['finds no smb.conf', exited(1, 'Load smb config files from /nowhere/smb.conf\n'), false],
-  ['is not installed', exited(127), false],
+  ['is not installed', { kind: 'missing' }, false],
   [
     'names a ceph.conf that cannot be read',
     exited(0, '', '[a]\tvfs objects = ceph\n[a]\tceph:config_file = /'),
