@@ -16,8 +16,14 @@ const THIS_NODE = 0xf0000001;
 
 let etcd;
 let locks = 0;
-before(async () => (etcd = await EtcdCluster.start()));
-after(() => etcd.stop());
+
+/** A group of tests with an etcd. The hooks of a file would also run in the lane that skips all its tests. */
+const withEtcd = (name, tests) =>
+  describe(name, () => {
+    before(async () => (etcd = await EtcdCluster.start()));
+    after(() => etcd.stop());
+    tests();
+  });
 
 /** A node with a lock of its own. */
 async function startNode(changes = {}) {
@@ -53,7 +59,7 @@ async function callsOf({ heard, state }) {
   return heard.leaders.filter((pnn) => pnn === undefined).length;
 }
 
-void describe('a holder that releases the lock [real time]', () => {
+void withEtcd('a holder that releases the lock [real time]', () => {
   test('calls the election', async () => {
     await using ctdbd = await startNode();
     using other = connectTo(ctdbd.socket);
@@ -83,7 +89,7 @@ void describe('a holder that releases the lock [real time]', () => {
   });
 });
 
-void describe("the holder's record [real time]", () => {
+void withEtcd("the holder's record [real time]", () => {
   test('names the node by an address that no interface of the host shows', async () => {
     await using ctdbd = await startNode();
     assert.equal(await ctdbd.elect(), '0');
@@ -103,7 +109,7 @@ void describe("the holder's record [real time]", () => {
   });
 });
 
-void describe('a node that starts [real time]', () => {
+void withEtcd('a node that starts [real time]', () => {
   const STARTING = { runState: 3, generation: 1, leader: null };
   const ALONE = { ...STARTING, flags: [0, 1, 1] };
 
