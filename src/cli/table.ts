@@ -187,7 +187,7 @@ export const COMMANDS = {
   join: {
     summary: 'set up etcd and CTDB on this node from its bundle',
     description: `Installs the certificates from the bundle FILE in /etc/ctdb-etcd, starts the etcd member as
-      ctdb-etcd.service, and configures the helper and CTDB: lock string, tunables, nodes file and handover. Checks
+      ctdb-etcd.service, and configures the helper and CTDB: lock string, tunables, nodes file and drop-in. Checks
       everything before it writes, keeps a numbered backup of each file that it changes, and deletes no data. It does not
       wait for the other nodes, and is safe to repeat.`,
     failure: 'Cannot join',
