@@ -64,7 +64,7 @@ export class Link {
   onState(isDisconnected: boolean, { marginMs }: Limits, nowMs: number): void {
     const wasDisconnected = this.#connection.kind !== 'answering';
     if (isDisconnected === wasDisconnected) return;
-    const [owedMs, stallMs] = [this.#owedMs(nowMs), this.#gapMs(nowMs)];
+    const [owedMs, stallMs] = [this.#owedMs(nowMs), this.gapMs(nowMs)];
     const silentMs = owedMs + stallMs;
     const afterMs = owedMs >= marginMs ? nowMs - owedMs : nowMs + EXIT_MS;
     if (!isDisconnected) this.#connection = connected(nowMs);
@@ -90,7 +90,7 @@ export class Link {
   stallMs(nowMs: number): number {
     const connection = this.#connection;
     if (connection.kind === 'given-up') return connection.stallMs;
-    return this.#owedMs(nowMs) < QUIET_MS ? 0 : this.#gapMs(nowMs);
+    return this.#owedMs(nowMs) < QUIET_MS ? 0 : this.gapMs(nowMs);
   }
 
   peer(pnn: number, hasVote: boolean, nowMs: number): Peer {
@@ -104,7 +104,7 @@ export class Link {
   }
 
   /** By how much the first ping without an answer was late. */
-  #gapMs(nowMs: number): number {
+  gapMs(nowMs: number): number {
     const connection = this.#connection;
     if (connection.kind !== 'answering') return 0;
     return Math.max(0, (connection.unanswered[0] ?? nowMs) - connection.provenAtMs - PING_MS);

@@ -18,6 +18,8 @@ export interface LockView {
     /** It has taken or renewed the lock after this instant; undefined while that is not seen. */
     readonly renewedAfterMs: number | undefined;
     readonly hasMissedRenewal: boolean;
+    /** Its lease is as young as a renewing holder keeps it. A new raft leader makes it so too. */
+    readonly isFresh: boolean;
   };
 }
 
@@ -61,7 +63,8 @@ export class RenewalDetector {
     const hasMissedRenewal =
       record === null || sentAtMs - this.#watchedSinceMs >= record.refreshMs + RENEWAL_SHOWS_MS;
     if (hasMissedRenewal) this.#renewedAfterMs = undefined;
-    return { sentAtMs, holder: { record, renewedAfterMs: this.#renewedAfterMs, hasMissedRenewal } };
+    const isFresh = record !== null && sample.remainingMs >= record.ttlMs - record.refreshMs - TTL_STEP_MS;
+    return { sentAtMs, holder: { record, renewedAfterMs: this.#renewedAfterMs, hasMissedRenewal, isFresh } };
   }
 
   #restart(sample: LockSample, renewedAfterMs: number | undefined): void {

@@ -13,7 +13,7 @@ import { Resets } from './resets.ts';
 import { type Cause, decide, type Verdict } from './rule.ts';
 import { StepDown } from './step-down.ts';
 import { Stop } from './stop.ts';
-import { BAN_S, QUIET_MS, RENEW_MS } from './timing.ts';
+import { BAN_S, RENEW_MS } from './timing.ts';
 
 export interface FenceTools {
   readonly daemon: Daemon;
@@ -66,7 +66,7 @@ export class Fence implements DaemonListener {
     const { state, limits } = observer;
     const silentMs = observer.silentMs(nowMs);
     const stop = this.#stop;
-    const isCalm = silentMs < QUIET_MS && observer.quietNodes(nowMs).length === 0;
+    const isCalm = observer.isCalm(nowMs);
     // No row of the rule can fit before something changes. This is nearly all of the fence's life, so it has to be cheap.
     const isAtRest =
       isCalm &&

@@ -6,7 +6,7 @@ import type { Holder, Observation, Self } from './facts.ts';
 import { Link } from './link.ts';
 import type { LockView } from './lock-watch.ts';
 import type { Machine } from './machine.ts';
-import { type Limits, limitsOf, NEWS_MS, PING_MS, SETTINGS_MS, STEP_MS } from './timing.ts';
+import { type Limits, limitsOf, NEWS_MS, PING_MS, QUIET_MS, SETTINGS_MS, STEP_MS } from './timing.ts';
 
 // A fence that has just started does not know for how long a node has been silent, so its first ping gets only this long.
 const FIRST_PING_MS = 1_250;
@@ -155,6 +155,13 @@ export class Observer {
     );
   }
 
+  /** ctdbd and all nodes answer, and have done so since the last stall of this fence. */
+  isCalm(nowMs: number): boolean {
+    for (const link of this.#links.values())
+      if (link.quietSinceMs(nowMs) !== undefined || link.gapMs(nowMs) >= this.#limits.marginMs) return false;
+    return this.silentMs(nowMs) < QUIET_MS;
+  }
+
   /** It misses a node since its own stall. So it is the likely cause, and ranks below the nodes that serve. */
   hasOverslept(nowMs: number): boolean {
     for (const link of this.#links.values()) if (link.stallMs(nowMs) >= this.#limits.marginMs) return true;
@@ -232,6 +239,9 @@ export class Observer {
     // The record of an earlier release may name no node. Then the leader's broadcast does.
     const pnn = nodeOfHolder(holder.record, this.#state?.nodes ?? [])?.pnn ?? sender;
     if (holder.hasMissedRenewal) return { pnn, isRenewing: false };
+    // After a stall there is no time to see a renewal. The other nodes see the same young lease, and stop for it.
+    if (pnn === this.#state?.pnn && holder.isFresh && this.hasOverslept(nowMs))
+      return { pnn, isRenewing: true };
     // A renewal from before its node fell silent does not tell a partition from a death.
     const links = pnn === undefined ? [...this.#links.values()] : [this.#links.get(pnn)];
     const quietSinceMs = links.flatMap((link) => link?.quietSinceMs(nowMs) ?? []);

@@ -22,10 +22,10 @@ export type Verdict = Cause | 'serve' | 'no-holder';
 
 /** The table of docs/safety.md, which gives the reasons. The first row that fits counts. */
 export const RULE: readonly (readonly [Verdict, (situation: Situation) => boolean])[] = [
-  ['serve', (s) => s.isShuttingDown],
   ['fence-ctdbd', (s) => s.isCtdbdLost],
   ['fence-inactive', (s) => s.isNewlyInactive],
   ['fence-reset', (s) => s.yieldsAfterReset],
+  ['serve', (s) => s.isShuttingDown],
   ['fence-unhealthy', (s) => s.stepsDown],
   ['serve', (s) => s.isNew || !s.isNodeLost],
   ['fence-no-etcd', (s) => s.lock === 'unreadable'],

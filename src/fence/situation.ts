@@ -50,8 +50,7 @@ export function situationOf(facts: Facts): Situation {
     lock,
     holder,
     isNew: self.stage === 'new',
-    isShuttingDown:
-      self.stage === 'shutdown' && [self, ...peers].every((peer) => peer.silentMs < limits.patienceMs),
+    isShuttingDown: self.stage === 'shutdown' && peers.every((peer) => peer.silentMs < limits.patienceMs),
     isCtdbdLost: hasOthers && self.silentMs >= limits.patienceMs,
     isNewlyInactive: hasOthers && self.isInactive && !facts.isFenced,
     yieldsAfterReset: facts.outrankedBy !== undefined,

@@ -25,6 +25,8 @@ export class ModelNode {
   /** The other nodes do not have it in their lists. */
   isRetired = false;
   isStopped = false;
+  /** Its event scripts run, and smbd still serves. */
+  isShuttingDown = false;
   hasStorage = true;
   /** Follows `hasStorage`, but only outside a recovery (samba, `ctdb_check_health` in ctdb/server/ctdb_monitor.c). */
   isUnhealthy = false;
@@ -170,7 +172,7 @@ export class ModelNode {
       isRecovering: this.isRecovering,
       isFrozen: this.isFrozen,
       hasEverRecovered: this.runningAtMs < Infinity,
-      runState: nowMs >= this.runningAtMs ? 'running' : 'starting',
+      runState: this.isShuttingDown ? 'shutdown' : nowMs >= this.runningAtMs ? 'running' : 'starting',
       banS: this.ban?.seconds ?? 0,
       mayLead: this.recoverd.mayLead,
       isStopped: this.isStopped,
@@ -245,6 +247,7 @@ export class ModelNode {
 
   die() {
     Object.assign(this, { isAlive: false, isHung: false, isPaused: false, isStopped: false, ban: undefined });
+    this.isShuttingDown = false;
     this.sessions.die();
     this.#addressesGoAtMs = 0;
     Object.assign(this, { generation: undefined, isRecovering: true, runningAtMs: Infinity });

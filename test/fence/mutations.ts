@@ -124,6 +124,8 @@ export const MUTATIONS = [
     'banS > 0 || (hasEverRecovered && !isRecovered)',
     'banS > 6 || banS === 3',
   ),
+  rule('a shutdown excuses a stop', 's.isNewlyInactive', 's.isNewlyInactive && !s.isShuttingDown'),
+  observer('a holder that wakes has to see its own renewal', 'holder.isFresh', 'false'),
   rule('a node that is back is forgiven', 's.yieldsAfterReset', 'false'),
   resets('both yield after a reset', 'rank === own ? pnn < serving.state.pnn : rank > own', 'true'),
   resets('a node that has lost the leader keeps its rank', 'hasLostLeader ? 0 : 1', '1'),

@@ -1,4 +1,5 @@
 /** What happens to the model, and what has to be true afterwards. Each schedule follows from its family and its number. */
+import { marginMsOf } from '../../src/config/timing.ts';
 import { limitsOf, STEP_MS } from '../../src/fence/timing.ts';
 import { Random } from '../sim/random.ts';
 import { Model } from './model.ts';
@@ -263,6 +264,25 @@ const DEPARTURES = {
     for (const { pnn } of late) network.cut(pnn, node.pnn, model.nowMs);
     pause(model, node, random.between(limitsOf(deadMs).marginMs + 500, deadMs - 2_000));
     for (const { pnn } of late) if (random.chance(0.5)) network.heal(pnn, node.pnn, model.nowMs);
+    return [node.pnn];
+  },
+  'the leader is paused, keeps its lock, and its connections resume late': (model) => {
+    const { network, random, profile } = model;
+    const leader = leaderOf(model);
+    const others = othersOf(model, leader);
+    for (const { pnn } of others) network.cut(pnn, leader.pnn, model.nowMs);
+    const leftMs =
+      leader.recoverd.holder.renewedAtMs + profile.ttlMs - marginMsOf(profile.ttlMs) - model.nowMs;
+    pause(model, leader, leftMs - random.between(375, 1_000));
+    for (const { pnn } of others) network.heal(pnn, leader.pnn, model.nowMs);
+    return others.map(({ pnn }) => pnn);
+  },
+  'a node is stopped while it shuts down': (model, node) => {
+    node.isShuttingDown = true;
+    model.run(3_000);
+    node.setStopped(true);
+    model.run(8_000);
+    model.kill(node, true);
     return [node.pnn];
   },
   'a node is paused for any time, and its network may stay away': (model, node) => {
