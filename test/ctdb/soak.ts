@@ -8,7 +8,7 @@ import { claimsOf, pauses } from './support/claims.ts';
 import { canMeet, EVENTS, together } from './support/events.ts';
 import { burden } from './support/load.ts';
 import { FENCED, LONG_BAN } from './support/log.ts';
-import { keepaliveOf, NOTHING, PARTITIONS, WINDOWS } from './support/partition.ts';
+import { ABSENCES, keepaliveOf, NOTHING, PARTITIONS, WINDOWS } from './support/partition.ts';
 import { Scene } from './support/scene.ts';
 
 // Lets random things happen to a CTDB cluster and its etcd for as long as told, also two at once, while clients write files. Looks
@@ -40,7 +40,10 @@ if (values.help) {
   --logs DIR      where CTDB's logs are kept after a fault`);
   process.exit(0);
 }
-const ALL = [...EVENTS, ...PARTITIONS].filter(({ etcd }) => !etcd || values.lock === 'ours');
+const DECKS = [PARTITIONS, ABSENCES, EVENTS].map((deck) =>
+  deck.filter(({ etcd }) => !etcd || values.lock === 'ours'),
+);
+const ALL = DECKS.flat();
 const only = values.only?.split(',').map((wanted) => [...ALL, NOTHING].find(({ name }) => name === wanted));
 if (only?.includes(undefined) || !['ours', 'fcntl'].includes(values.lock)) {
   console.error(
@@ -123,11 +126,10 @@ const sampling = (async () => {
   }
 })();
 
-// Each event comes once before one comes again. Every second one is a partition; of the rest, every third meets another.
+// The decks take turns, and in each, an event comes once before one comes again. Of the last deck, every third meets another.
 let waiting = [];
 function nextEvent() {
-  const isPartition = deeds.length % 2 === 0;
-  const deck = ALL.filter((event) => PARTITIONS.includes(event) === isPartition);
+  const deck = DECKS[deeds.length % DECKS.length];
   const isAllowed = (event) => deck.includes(event) && !(event.moves && isCalm());
   if (!waiting.some(isAllowed)) waiting = [...waiting, ...deck];
   const choice = waiting.filter(isAllowed);

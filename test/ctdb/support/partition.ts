@@ -100,6 +100,8 @@ const stunOf = (role) =>
     { hits: [role], moves: role === 'leader', secondsOf: longestStunS },
     (trial, { [role]: node, deaths }, lengthMs) => ({
       ...stunned(trial, node),
+      // A leader that keeps the lock is back at etcd before it is back at the nodes, and they stop (docs/safety.md).
+      mayStop: role === 'leader' ? trial.ctdb.nodes : [node],
       lasts: async () => {
         const death = { pnn: node.pnn, atMs: Date.now() };
         deaths.push(death);
@@ -125,8 +127,9 @@ export const PARTITIONS = [
   ...ROLES.flatMap((role) => NETWORK_SETS.map((set) => cutOf(role, set))),
   ...ROLES.flatMap((role) => [halfCutOf(role, 'third'), oneWayOf(role, 'third'), hangOf(role)]),
   oneWayOf('other', 'leader'),
-  ...ROLES.flatMap((role) => [stunOf(role), ...commandsOf(role)]),
 ];
+
+export const ABSENCES = ROLES.flatMap((role) => [stunOf(role), ...commandsOf(role)]);
 
 /** No fault at all, so nobody may stop. */
 export const NOTHING = watched('nothing', { secondsOf: () => 60 }, () => ({ fault: () => undefined }));
