@@ -77,14 +77,14 @@ describe('while a client writes', () => {
     }
   });
 
-  test('the only member that the holder knows is not removed under it', async () => {
+  test('a node whose CTDB still runs is not retired', async () => {
     const old = await site.state();
     await site.init(`ctdb_etcd_lock init --out files ${listOf(5, 'fs1').join(' ')}`);
-    await assert.rejects(site.runOn(site.node('fs2'), 'ctdb_etcd_lock join fs2.bundle'), /\[join-holder\]/);
+    await assert.rejects(site.runOn(site.node('fs2'), 'ctdb_etcd_lock join fs2.bundle'), /\[join-retired\]/);
     assert.deepEqual(await site.state(), old);
   });
 
-  test('the leader is retired alive, with one handover', (t) =>
+  test('the leader is retired alive', (t) =>
     whileWriting(t, () => change(t, site, 'retire', site.node('fs1'), listOf(5, 'fs1'))));
 
   test('a dead node is retired, with the lock kept', (t) =>

@@ -76,6 +76,8 @@ export class Site {
     const [source] = this.nodes;
     const node = await this.install(number);
     await this.#authorize(source, node);
+    // The address can be that of a dead machine, which the ARP cache still has.
+    await source.until(`ip neighbor flush to ${node.address}; ssh-keyscan ${node.address}`);
     await source.run(
       `export HOME=/root\n${pageBlock('sh new-machine').replaceAll('10.0.0.4', node.address)}`,
     );
@@ -90,14 +92,13 @@ export class Site {
     return first.until(`export HOME=/root\n${pageBlock(`sh ${block}`)}`);
   }
 
-  /** Moves the public address to the node, and has the client write a file through it. */
+  /** The node offers the public address, and the client writes a file through its smbd. */
   async writeThrough(node) {
-    await node.until(`ctdb moveip ${PUBLIC_ADDRESS} $(ctdb pnn); ip -o address | grep -F ${PUBLIC_ADDRESS}/`);
+    await node.until(`ctdb ip | grep -F ${PUBLIC_ADDRESS}`);
     const text = `through ${node.name} at ${Date.now()}`;
-    await this.admin.until(`echo ${text} >through; ip neighbor flush all
-      timeout 10 smbclient //${PUBLIC_ADDRESS}/files -U alice%secret -c 'put through'`);
+    await this.admin.until(`echo ${text} >through; ip neighbor flush to ${node.address}
+      timeout 10 smbclient //${node.address}/files -U alice%secret -c 'put through'`);
     assert.equal(readFileSync(join(this.storage, 'through'), 'utf8'), `${text}\n`);
-    await node.run(`ip -o address | grep -F ${PUBLIC_ADDRESS}/`);
   }
 
   node(name) {
