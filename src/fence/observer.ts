@@ -38,6 +38,7 @@ export class Observer {
   #tcpRetries: number | undefined;
   /** Since when the local ctdbd owes an answer. */
   #askedAtMs: number | undefined;
+  #needsState = false;
   #pingedAtMs = -Infinity;
   #settingsAtMs = -Infinity;
   #lock: LockView | undefined;
@@ -84,9 +85,10 @@ export class Observer {
     return nowMs - (this.#askedAtMs ?? nowMs);
   }
 
-  /** Asks ctdbd for its state and pings the other nodes, unless it still owes an answer. */
+  /** Asks ctdbd for its state and pings the other nodes. If ctdbd owes an answer, that one brings the state. */
   ask(onState: (state: DaemonState) => void): void {
-    if (this.#askedAtMs !== undefined) return;
+    this.#needsState = this.#askedAtMs !== undefined;
+    if (this.#needsState) return;
     const nowMs = (this.#askedAtMs = this.#tools.now());
     const keepsSettings = !this.#needsSettings(nowMs);
     if (!keepsSettings) this.#settingsAtMs = nowMs;
@@ -107,17 +109,21 @@ export class Observer {
    * @param isAtRest the state is not needed with each ping
    */
   check(onState: (state: DaemonState) => void, isAtRest: boolean): void {
-    if (this.#askedAtMs !== undefined) return;
     const nowMs = this.#tools.now();
     const needsPing = nowMs - this.#pingedAtMs >= PING_MS - STEP_MS / 2;
+    if (this.#askedAtMs !== undefined) {
+      // A ctdbd that hangs gets one round of pings, so that the other nodes count as silent too.
+      if (needsPing && this.#pingedAtMs < this.#askedAtMs) this.#ping((this.#pingedAtMs = nowMs));
+      return;
+    }
     if (needsPing && (!isAtRest || this.#needsSettings(nowMs))) {
       this.ask(onState);
       return;
     }
-    this.#askedAtMs = nowMs;
+    [this.#askedAtMs, this.#needsState] = [nowMs, false];
     this.#tools.daemon.checkState((hasChanged) => {
       this.#askedAtMs = undefined;
-      if (hasChanged) this.ask(onState);
+      if (hasChanged || this.#needsState) this.ask(onState);
     });
     if (needsPing) this.#ping((this.#pingedAtMs = nowMs));
   }

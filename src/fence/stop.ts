@@ -79,7 +79,10 @@ export class Stop {
     if (state.isRecovered && state.banS === 0 && !needsBan && !isBeforeBan) this.#phase = 'serving';
     if (this.#phase === 'serving' || (this.#phase === 'frozen' && state.isFrozen)) return;
     const isDraining = this.#endSessions();
-    if (state.isFrozen && !isDraining && !(isBanned && state.banS === 0)) this.#phase = 'frozen';
+    if (!state.isFrozen || isDraining || (isBanned && state.banS === 0)) return;
+    this.#phase = 'frozen';
+    // A recovery that began before the ban may have brought addresses.
+    if (hasCause) this.#tools.machine.removeAddresses(state.publicAddresses);
   }
 
   /** For a cause while ctdbd hangs. It finds the ban when it wakes. */

@@ -277,6 +277,13 @@ const DEPARTURES = {
     for (const { pnn } of others) network.heal(pnn, leader.pnn, model.nowMs);
     return others.map(({ pnn }) => pnn);
   },
+  'a node loses another, then all, and its ctdbd hangs': (model, node) => {
+    cutBoth(model, node, model.random.pick(othersOf(model, node)));
+    model.run(model.random.between(0, model.deadMs));
+    isolate(model, node);
+    node.isHung = true;
+    return allOf(model);
+  },
   'a node is stopped while it shuts down': (model, node) => {
     node.isShuttingDown = true;
     model.run(3_000);

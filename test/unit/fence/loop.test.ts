@@ -113,6 +113,15 @@ for (const [name, changes] of [
   });
 }
 
+test('the ban follows its cause at once, also if ctdbd owes another answer then', () => {
+  const { timesOf } = run({
+    ms: 2_000,
+    stateAt: () => ({}),
+    at: (atMs, fence) => atMs === 1_250 && fence.onNote({ kind: 'reset', pnn: 1, rank: 5, agoMs: 0 }),
+  });
+  assert.deepEqual([timesOf('fence-reset'), timesOf('ban')[0]], [[1_250], 1_250]);
+});
+
 test('a stop is reported with its cause until a recovery has taken the node back', () => {
   const stateAt = (atMs) =>
     atMs === 0 || atMs >= 8_000 ? {} : atMs < 6_000 ? undefined : { ...INACTIVE, banS: 6 };
