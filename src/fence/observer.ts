@@ -43,6 +43,8 @@ export class Observer {
   #settingsAtMs = -Infinity;
   #lock: LockView | undefined;
   #readingSinceMs = 0;
+  /** The holder's node, and since when each reading has shown it. */
+  #read: { readonly pnn?: number | undefined; readonly sinceMs: number } = { sinceMs: 0 };
   #broadcast: { readonly pnn: number; readonly atMs: number } | undefined;
   #lastLeader: number | undefined;
   /** The last change of the leader that a broadcast has shown. */
@@ -198,13 +200,18 @@ export class Observer {
   /** Forgets the lock, because the fence starts to read it anew. */
   resetLock(): void {
     this.#lock = undefined;
+    this.#read = { sinceMs: 0 };
     this.#readingSinceMs = this.#tools.now();
   }
 
   onLock(view: LockView): void {
     this.#lock = view;
-    // CTDB before 4.16 has no broadcasts.
-    this.#lastLeader = nodeOfHolder(view.holder?.record, this.#state?.nodes ?? [])?.pnn ?? this.#lastLeader;
+    const pnn = nodeOfHolder(view.holder?.record, this.#state?.nodes ?? [])?.pnn;
+    if (pnn !== this.#read.pnn) this.#read = { pnn, sinceMs: view.sentAtMs };
+    // No broadcast crosses a cut. Another holder counts only when its own fence has had time to see it, or both would take the
+    // other for the last leader, and win a tie.
+    const isKnownThere = pnn === this.#state?.pnn || view.sentAtMs - this.#read.sinceMs >= PING_MS + QUIET_MS;
+    if (pnn !== undefined && isKnownThere) this.#lastLeader = pnn;
   }
 
   observe(nowMs: number, isServing: boolean): Observation {

@@ -32,6 +32,7 @@ export class ModelRecoverd {
   #isInactive = [];
   /** The nodes that have not confirmed the recovery mode, with which an election begins. */
   #awaited;
+  #awaitedAtMs;
 
   constructor(world, node) {
     this.#world = world;
@@ -145,7 +146,7 @@ export class ModelRecoverd {
   #startElection() {
     const node = this.#node;
     const awaited = (this.#awaited = new Set(this.#active().map(({ pnn }) => pnn)));
-    this.#hasLostLock = false;
+    [this.#hasLostLock, this.#awaitedAtMs] = [false, this.#world.nowMs];
     for (const pnn of [...awaited])
       node.send(pnn, (other) => {
         other.isRecovering = true;
@@ -158,7 +159,7 @@ export class ModelRecoverd {
     const world = this.#world;
     const node = this.#node;
     const awaited = [...this.#awaited];
-    const isOver = (pnn) => !node.peers[pnn].isConnected || node.peers[pnn].sinceMs > this.#heardAtMs;
+    const isOver = (pnn) => !node.peers[pnn].isConnected || node.peers[pnn].sinceMs > this.#awaitedAtMs;
     if (!awaited.every(isOver)) return;
     this.#awaited = undefined;
     this.#heardAtMs = world.nowMs;

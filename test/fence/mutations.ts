@@ -111,6 +111,11 @@ export const MUTATIONS = [
     'machine.removeAddresses(addresses);',
     'machine.removeAddresses = () => undefined;',
   ),
+  observer(
+    'a holder of a moment counts as the last leader',
+    'pnn !== undefined && isKnownThere',
+    'pnn !== undefined',
+  ),
   observer('a hung ctdbd reaches all nodes', 'needsPing && this.#pingedAtMs < this.#askedAtMs', 'false'),
   stop('a fenced node recovers as soon as it has the lock', 'daemon.deferRecovery(DEFER_S);', ''),
   leaderCare('the holder of a hung ctdbd is not ended', '&& !this.#hasReleased', '&& false'),

@@ -284,6 +284,14 @@ const DEPARTURES = {
     node.isHung = true;
     return allOf(model);
   },
+  'the leader is cut off as it hands over, and its successor gives the lock up at once': (model) => {
+    const leader = leaderOf(model);
+    leader.recoverd.mayLead = false;
+    model.run(BACK_MS, () => ![leader, undefined].includes(leaderOf(model)));
+    isolate(model, leader);
+    for (const { recoverd } of model.nodes) recoverd.mayLead = false;
+    return allOf(model);
+  },
   'a node is stopped while it shuts down': (model, node) => {
     node.isShuttingDown = true;
     model.run(3_000);
