@@ -86,7 +86,7 @@ export class Fence implements DaemonListener {
     if (state !== undefined && this.#hasCause && silentMs >= limits.marginMs / 2)
       this.#stop.withoutCtdbd(state);
     // CTDB before 4.16 takes the lock only inside a recovery, so none can be deferred there.
-    if (this.#verdict === 'no-holder' && observer.hasBroadcasts) this.#stop.deferRecovery();
+    if (this.#verdict === 'no-holder' && observer.leadership.hasBroadcasts) this.#stop.deferRecovery();
   }
 
   /** Stops reading etcd. */
@@ -97,7 +97,7 @@ export class Fence implements DaemonListener {
 
   onLeader(pnn: number | undefined): void {
     this.#leaderCare.onBroadcast(pnn);
-    this.#observer.onBroadcast(pnn);
+    this.#observer.leadership.onBroadcast(pnn);
   }
 
   /** CTDB sends no gratuitous ARP for an address that a paused node has kept while another node had it too. */
@@ -135,9 +135,9 @@ export class Fence implements DaemonListener {
     const observer = this.#observer;
     if (observer.stage === 'unknown' || observer.stage === 'new') this.close();
     else if (this.#stopWatching === undefined) {
-      observer.resetLock();
+      observer.leadership.resetLock();
       this.#stopWatching = this.#tools.watchLock((view) => {
-        observer.onLock(view);
+        observer.leadership.onLock(view);
         if (view.holder !== undefined) return;
         const facts = this.#facts();
         if (facts.self.isServing && decide(facts) === 'no-holder') this.#leaderCare.onFreeLock(facts);

@@ -1,12 +1,12 @@
-/** Pings the nodes, keeps what ctdbd and etcd have said and when, and makes the observation for the rule from it. */
+/** Asks ctdbd, pings the other nodes, and makes the observation for the rule. */
 import type { Daemon, DaemonState, Standing } from '../ctdb/control-port.ts';
 import { giveUpMs } from '../ctdb/give-up.ts';
-import { nodeOfHolder } from '../ctdb/holder-node.ts';
 import type { Holder, Observation, Self } from './facts.ts';
+import { Leadership } from './leadership.ts';
 import { Link } from './link.ts';
 import type { LockView } from './lock-watch.ts';
 import type { Machine } from './machine.ts';
-import { type Limits, limitsOf, NEWS_MS, PING_MS, QUIET_MS, SETTINGS_MS, STEP_MS } from './timing.ts';
+import { type Limits, limitsOf, PING_MS, QUIET_MS, SETTINGS_MS, STEP_MS } from './timing.ts';
 
 // A fence that has just started does not know for how long a node has been silent, so its first ping gets only this long.
 const FIRST_PING_MS = 1_250;
@@ -31,6 +31,7 @@ interface Tools {
 }
 
 export class Observer {
+  readonly leadership: Leadership;
   readonly #tools: Tools;
   #links = new Map<number, Link>();
   #state: DaemonState | undefined;
@@ -41,19 +42,10 @@ export class Observer {
   #needsState = false;
   #pingedAtMs = -Infinity;
   #settingsAtMs = -Infinity;
-  #lock: LockView | undefined;
-  #readingSinceMs = 0;
-  /** The holder's node, and since when each reading has shown it. */
-  #read: { readonly pnn?: number | undefined; readonly sinceMs: number } = { sinceMs: 0 };
-  #broadcast: { readonly pnn: number; readonly atMs: number } | undefined;
-  #lastLeader: number | undefined;
-  /** The last change of the leader that a broadcast has shown. */
-  #change: { readonly from: number | undefined; readonly atMs: number } | undefined;
-  #claimsLead = false;
-  #hasBroadcasts = false;
 
   constructor(tools: Tools) {
     this.#tools = tools;
+    this.leadership = new Leadership(tools.now);
   }
 
   /** Undefined until ctdbd has answered once. */
@@ -67,14 +59,6 @@ export class Observer {
 
   get limits(): Limits {
     return this.#limits;
-  }
-
-  get lastLeader(): number | undefined {
-    return this.#lastLeader;
-  }
-
-  get hasBroadcasts(): boolean {
-    return this.#hasBroadcasts;
   }
 
   /** By the number of the other node. */
@@ -152,7 +136,7 @@ export class Observer {
       link.onState(isDisconnected, this.#limits, nowMs);
       shortestMs = Math.min(shortestMs, link.giveUpMs);
     }
-    if (!state.mayLead) this.#claimsLead = false;
+    this.leadership.onState(state);
     const isFirst = this.#state === undefined;
     [this.#links, this.#state] = [links, state];
     // No limit matters while all nodes answer, so the kernel's is not read again and again.
@@ -183,44 +167,14 @@ export class Observer {
     return quiet;
   }
 
-  /** @param pnn undefined in an election */
-  onBroadcast(pnn: number | undefined): void {
-    this.#claimsLead = pnn !== undefined && pnn === this.#state?.pnn;
-    this.#hasBroadcasts = true;
-    if (pnn === undefined) return;
-    this.#broadcast = { pnn, atMs: this.#tools.now() };
-    if (pnn !== this.#lastLeader) this.#change = { from: this.#lastLeader, atMs: this.#broadcast.atMs };
-    this.#lastLeader = pnn;
-  }
-
   onStanding(pnn: number, standing: Standing): void {
     this.#links.get(pnn)?.onStanding(standing, this.#tools.now());
   }
 
-  /** Forgets the lock, because the fence starts to read it anew. */
-  resetLock(): void {
-    this.#lock = undefined;
-    this.#read = { sinceMs: 0 };
-    this.#readingSinceMs = this.#tools.now();
-  }
-
-  onLock(view: LockView): void {
-    this.#lock = view;
-    const pnn = nodeOfHolder(view.holder?.record, this.#state?.nodes ?? [])?.pnn;
-    if (pnn !== this.#read.pnn) this.#read = { pnn, sinceMs: view.sentAtMs };
-    // No broadcast crosses a cut. Another holder counts only when its own fence has had time to see it, or both would take the
-    // other for the last leader, and win a tie.
-    const isKnownThere = pnn === this.#state?.pnn || view.sentAtMs - this.#read.sinceMs >= PING_MS + QUIET_MS;
-    if (pnn !== undefined && isKnownThere) this.#lastLeader = pnn;
-  }
-
   observe(nowMs: number, isServing: boolean): Observation {
-    const [state, broadcast, lock] = [this.#state, this.#broadcast, this.#lock];
+    const state = this.#state;
     const { pnn = -1, vnnMap = [], mayLead = true } = state ?? {};
-    const sender = broadcast !== undefined && nowMs - broadcast.atMs < NEWS_MS ? broadcast.pnn : undefined;
-    // A leader that is younger than the reading of a free lock is not one without the lock.
-    const freeAtMs = lock !== undefined && lock.holder === undefined ? lock.sentAtMs : Infinity;
-    const change = (this.#change?.atMs ?? -Infinity) >= freeAtMs ? this.#change : undefined;
+    const { lock, holderPnn, claimsLead, ...lead } = this.leadership.observe(nowMs);
     const peers = [];
     for (const [other, link] of this.#links) peers.push(link.peer(other, vnnMap.includes(other), nowMs));
     return {
@@ -231,26 +185,21 @@ export class Observer {
         silentMs: this.silentMs(nowMs),
         hasVote: vnnMap.includes(pnn),
         mayLead,
-        claimsLead: this.#claimsLead && change === undefined,
+        claimsLead,
         isInactive: state !== undefined && isInactive(state),
         isStopped: state?.isStopped === true,
         isServing,
       },
       peers,
-      holder: this.#holder(sender, nowMs),
-      lockAgeMs: nowMs - (lock?.sentAtMs ?? this.#readingSinceMs),
-      leader: state?.isRecovering === false ? sender : undefined,
-      lastLeader: change?.from ?? this.#lastLeader,
-      hasBroadcasts: this.#hasBroadcasts,
+      holder: this.#holder(lock, holderPnn, nowMs),
+      ...lead,
     };
   }
 
-  #holder(sender: number | undefined, nowMs: number): Holder | undefined {
-    if (this.#lock === undefined) return { pnn: undefined, isRenewing: undefined };
-    const { holder } = this.#lock;
+  #holder(lock: LockView | undefined, pnn: number | undefined, nowMs: number): Holder | undefined {
+    if (lock === undefined) return { pnn: undefined, isRenewing: undefined };
+    const { holder } = lock;
     if (holder === undefined) return undefined;
-    // The record of an earlier release may name no node. Then the leader's broadcast does.
-    const pnn = nodeOfHolder(holder.record, this.#state?.nodes ?? [])?.pnn ?? sender;
     if (holder.hasMissedRenewal) return { pnn, isRenewing: false };
     // After a stall there is no time to see a renewal. The other nodes see the same young lease, and stop for it.
     if (pnn === this.#state?.pnn && holder.isFresh && this.hasOverslept(nowMs))

@@ -87,7 +87,7 @@ export class Resets {
 
   /** First comes a node that has gone on without the other. Then the leader, then a node that has kept the leader. */
   #rankAgainst(pnn: number, state: DaemonState): number {
-    const leader = this.#observer.lastLeader;
+    const leader = this.#observer.leadership.lastLeader;
     const { wasSilent = false, hadVote = false } = this.#partings.get(pnn) ?? {};
     const hasGoneOn = wasSilent || (hadVote && !state.vnnMap.includes(pnn));
     const hasLostLeader = leader !== undefined && this.#partings.has(leader);

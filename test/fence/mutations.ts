@@ -15,7 +15,7 @@ const [rule, situation, facts, observer, link, stop, loop, timing, lockWatch, le
   ],
 ].map(inFile);
 
-const [resets, stepDown] = ['resets', 'step-down'].map(inFile);
+const [resets, stepDown, leadership] = ['resets', 'step-down', 'leadership'].map(inFile);
 const ctdb = (name, ...rest) => ({ ...rule(...rest), file: `src/ctdb/${name}.ts` });
 
 const LOST = "link !== 'answering' || silentMs >= patienceMs";
@@ -75,7 +75,11 @@ export const MUTATIONS = [
     'const FIRST_PING_MS = 1_250;',
     'const FIRST_PING_MS = Infinity;',
   ),
-  observer('a leader that has resigned claims the lead', 'if (!state.mayLead) this.#claimsLead = false;', ''),
+  leadership(
+    'a leader that has resigned claims the lead',
+    'if (!state.mayLead) this.#claimsLead = false;',
+    '',
+  ),
   link('an old note counts for ever', 'nowMs - NEWS_MS, afterMs', '-Infinity, afterMs'),
   observer('a renewal from before the silence counts', 'Math.max(-Infinity, ...quietSinceMs)', '-Infinity'),
   lockWatch('a new raft leader counts as a renewal', 'sample.raftTerm !== baseline.raftTerm', 'false'),
@@ -111,7 +115,7 @@ export const MUTATIONS = [
     'machine.removeAddresses(addresses);',
     'machine.removeAddresses = () => undefined;',
   ),
-  observer(
+  leadership(
     'a holder of a moment counts as the last leader',
     'pnn !== undefined && isKnownThere',
     'pnn !== undefined',
@@ -155,7 +159,7 @@ export const MUTATIONS = [
   observer('the limits of other nodes do not count', 'Math.min(shortestMs, link.giveUpMs)', 'Infinity'),
   rule('an unhealthy holder keeps the lock', '(s) => s.stepsDown', '() => false'),
   stepDown('an unhealthy holder waits for ever', 'OFFER_MS = 20_000', 'OFFER_MS = 300_000'),
-  observer(
+  leadership(
     'a new leader takes itself for one without the lock',
     'this.#claimsLead && change === undefined',
     'this.#claimsLead',
