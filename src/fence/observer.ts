@@ -98,7 +98,9 @@ export class Observer {
     const nowMs = this.#tools.now();
     const needsPing = nowMs - this.#pingedAtMs >= PING_MS - STEP_MS / 2;
     if (this.#askedAtMs !== undefined) {
-      // A ctdbd that hangs gets one round of pings, so that the other nodes count as silent too.
+      // A ctdbd that hangs gets one round of pings, so that the other nodes count as silent too. When it wakes, they have to
+      // learn at once that this node still serves.
+      this.#needsState = true;
       if (needsPing && this.#pingedAtMs < this.#askedAtMs) this.#ping((this.#pingedAtMs = nowMs));
       return;
     }

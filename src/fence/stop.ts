@@ -25,6 +25,8 @@ export class Stop {
   #phase: Phase = 'serving';
   /** The ban was sent to a ctdbd that hangs, and it has not answered since. */
   #isBanQueued = false;
+  /** The last state had the node as stopped or banned. */
+  #wasFlagged = false;
   #causeAtMs = -Infinity;
   #endedAtMs = -Infinity;
   #bannedAtMs = -Infinity;
@@ -74,12 +76,16 @@ export class Stop {
     // A recovery that began before `ctdb stop` has thawed the node, and a ban freezes it again.
     const isThawed = this.isFenced && state.isStopped && state.isRecovered;
     const needsBan = hasCause || this.#phase === 'draining' || isThawed;
-    const isBanned = this.#ban(state, needsBan);
+    this.#ban(state, needsBan);
+    // Since the last state, a recovery may have thawed a frozen node for a moment before a new stop or ban.
+    const isFlagged = state.isStopped || state.banS > 0;
+    if (this.#phase === 'frozen' && isFlagged && !this.#wasFlagged) this.#phase = 'freezing';
+    this.#wasFlagged = isFlagged;
     if (this.#phase === 'suspended') return;
     if (state.isRecovered && state.banS === 0 && !needsBan && !isBeforeBan) this.#phase = 'serving';
     if (this.#phase === 'serving' || (this.#phase === 'frozen' && state.isFrozen)) return;
     const isDraining = this.#endSessions();
-    if (!state.isFrozen || isDraining || (isBanned && state.banS === 0)) return;
+    if (!state.isFrozen || isDraining) return;
     this.#phase = 'frozen';
     // A recovery that began before the ban may have brought addresses.
     if (hasCause) this.#tools.machine.removeAddresses(state.publicAddresses);
@@ -115,7 +121,7 @@ export class Stop {
     return isDraining;
   }
 
-  #ban(state: DaemonState, needsBan: boolean): boolean {
+  #ban(state: DaemonState, needsBan: boolean): void {
     const { daemon, now } = this.#tools;
     const { pnn, banS, isFrozen } = state;
     // If a ban expires before the databases are frozen, CTDB bans the node for 300 s (samba, ctdb/server/ctdb_banning.c).
@@ -125,10 +131,9 @@ export class Stop {
     // A recovery that began before the ban still thaws the node, and only a new ban freezes it again.
     const isThawed = banS === BAN_S && state.isRecovered;
     const needsRenewal = banS === 0 || isThawed || now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2;
-    if (!isWanted || !state.mayBan || isForeign || !needsRenewal) return false;
+    if (!isWanted || !state.mayBan || isForeign || !needsRenewal) return;
     if (isThawed) daemon.ban(pnn, 0);
     this.#bannedAtMs = now();
     daemon.ban(pnn, BAN_S);
-    return true;
   }
 }

@@ -120,6 +120,7 @@ export const MUTATIONS = [
     'pnn !== undefined && isKnownThere',
     'pnn !== undefined',
   ),
+  stop('a frozen node is taken to have stayed so', 'isFlagged && !this.#wasFlagged', 'false'),
   observer('a hung ctdbd reaches all nodes', 'needsPing && this.#pingedAtMs < this.#askedAtMs', 'false'),
   stop('a fenced node recovers as soon as it has the lock', 'daemon.deferRecovery(DEFER_S);', ''),
   leaderCare('the holder of a hung ctdbd is not ended', '&& !this.#hasReleased', '&& false'),

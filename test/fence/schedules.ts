@@ -232,6 +232,13 @@ const DEPARTURES = {
     node.setStopped(false);
     return [node.pnn];
   },
+  'a node is stopped again as soon as it is back': (model, node) => {
+    for (const isStopped of [true, false, true, false]) {
+      node.setStopped(isStopped);
+      model.run(20_000, () => !isStopped && serves(node));
+    }
+    return [node.pnn];
+  },
   'a node is banned by others': (model, node) => {
     node.setBan(model.random.pick([3, 20, 60]));
     return [node.pnn];
