@@ -111,6 +111,7 @@ export class Fence implements DaemonListener {
     else if (note.kind === 'reset') this.#resets.onNote(note);
     else if (state !== undefined && note.pnn !== state.pnn) {
       this.#observer.onStanding(note.pnn, note.standing);
+      if (this.#stop.isFenced) this.#follow(); // a recovery that takes this node back may be about to begin
       for (const { pnn, isDisconnected } of state.nodes)
         if (note.for.includes(pnn) && !isDisconnected) this.#tools.daemon.send(pnn, { ...note, for: [] });
     }

@@ -27,7 +27,8 @@ export class Stop {
   #isBanQueued = false;
   /** The last state had the node as stopped or banned. */
   #wasFlagged = false;
-  #causeAtMs = -Infinity;
+  /** The last cause, or the moment at which the sessions that drain were told to exit. */
+  #drainFromMs = -Infinity;
   #endedAtMs = -Infinity;
   #bannedAtMs = -Infinity;
   #deferredAtMs = -Infinity;
@@ -51,7 +52,7 @@ export class Stop {
    */
   begin(addresses: readonly string[] = []): void {
     const { machine, now } = this.#tools;
-    this.#causeAtMs = now();
+    this.#drainFromMs = now();
     if (addresses.length === 0) this.#endSessions();
     else {
       // A client that noticed before the address is gone would connect again, and wait for its own timeout: the node that
@@ -72,7 +73,7 @@ export class Stop {
   onState(state: DaemonState, hasCause: boolean): void {
     const isBeforeBan = this.#isBanQueued; // it was asked for before ctdbd hung
     this.#isBanQueued = false;
-    if (hasCause) this.#causeAtMs = this.#tools.now();
+    if (hasCause) this.#drainFromMs = this.#tools.now();
     // A recovery that began before `ctdb stop` has thawed the node, and a ban freezes it again.
     const isThawed = this.isFenced && state.isStopped && state.isRecovered;
     const needsBan = hasCause || this.#phase === 'draining' || isThawed;
@@ -116,7 +117,8 @@ export class Stop {
   /** True if one drains. */
   #endSessions(): boolean {
     this.#endedAtMs = this.#tools.now();
-    const isDraining = this.#tools.machine.endSessions(this.#endedAtMs - this.#causeAtMs >= DRAIN_MS);
+    if (this.#phase !== 'draining') this.#drainFromMs = this.#endedAtMs;
+    const isDraining = this.#tools.machine.endSessions(this.#endedAtMs - this.#drainFromMs >= DRAIN_MS);
     this.#phase = isDraining ? 'draining' : 'freezing';
     return isDraining;
   }

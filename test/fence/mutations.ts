@@ -125,7 +125,7 @@ export const MUTATIONS = [
   stop('a fenced node recovers as soon as it has the lock', 'daemon.deferRecovery(DEFER_S);', ''),
   leaderCare('the holder of a hung ctdbd is not ended', '&& !this.#hasReleased', '&& false'),
   timing('the holder of a hung ctdbd is ended late', 'RELEASE_AHEAD_MS = 1_500', 'RELEASE_AHEAD_MS = -1_000'),
-  stop('a session that caches writes is killed', 'this.#endedAtMs - this.#causeAtMs >= DRAIN_MS', 'true'),
+  stop('a session that caches writes is killed', 'this.#endedAtMs - this.#drainFromMs >= DRAIN_MS', 'true'),
   stop('a ban ends while a session drains', " || this.#phase === 'draining'", ''),
   rule('a stop or a ban by others is no cause', 's.isNewlyInactive', 'false'),
   observer(
