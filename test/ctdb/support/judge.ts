@@ -12,7 +12,7 @@ const COMPLAINTS = [
   /Unable to take cluster lock - (timeout|unknown error)/,
   /Banning node/,
   /banning credits/,
-  /\[fence-/,
+  /\[fence-(?!inactive)/, // that one only follows a stop or a ban
 ];
 
 /** Looks at what happens in a cluster from its making on. */
