@@ -1,6 +1,6 @@
 /** Names the situation of this node, in the words of the rule's table. It gives no verdict. */
 import { type Facts, isLost, type Peer, type Self } from './facts.ts';
-import { ETCD_TIMEOUT_MS } from './timing.ts';
+import { ETCD_TIMEOUT_MS, QUIET_MS } from './timing.ts';
 
 /** `due`: CTDB is about to give a lost node up. `last-moment`: no time is left to wait. `given-up`: it has done so with all. */
 type Moment = 'due' | 'last-moment' | 'given-up';
@@ -46,12 +46,14 @@ export function situationOf(facts: Facts): Situation {
   const { lock, holder } = lockOf(facts, moment, unreachable);
   const isBoth = lock === 'unproven' && moment === 'last-moment';
   const hasOthers = peers.length > 0 || self.stage === 'unknown';
+  // A hung ctdbd silences the other nodes, and after a late ping they are lost a moment before it is.
+  const leewayMs = moment === 'given-up' ? 0 : Math.min(QUIET_MS, limits.marginMs / 2);
   return {
     lock,
     holder,
     isNew: self.stage === 'new',
     isShuttingDown: self.stage === 'shutdown' && peers.every((peer) => peer.silentMs < limits.patienceMs),
-    isCtdbdLost: hasOthers && self.silentMs >= limits.patienceMs,
+    isCtdbdLost: hasOthers && self.silentMs >= limits.patienceMs - leewayMs,
     isNewlyInactive: hasOthers && self.isInactive && !facts.isFenced,
     yieldsAfterReset: facts.outrankedBy !== undefined,
     stepsDown: facts.stepsDown,

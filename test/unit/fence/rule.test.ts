@@ -21,6 +21,11 @@ const EXAMPLES = [
   ],
   ['it is cut off while it shuts down', 'fence-no-etcd', { self: { stage: 'shutdown' }, 0: DUE, ...NO_ETCD }],
   ['it is stopped while it shuts down', 'fence-inactive', { self: { stage: 'shutdown', isInactive: true } }],
+  [
+    'its ctdbd hangs, and the last ping was late',
+    'fence-ctdbd',
+    { self: { silentMs: LIMITS.patienceMs - 250 }, 0: DUE, 2: DUE },
+  ],
   ['its ctdbd hangs', 'fence-ctdbd', { self: HUNG }],
   ['its ctdbd has never answered', 'fence-ctdbd', { self: { ...HUNG, stage: 'unknown' }, peers: [] }],
   ['the ctdbd of the only node hangs', 'serve', { self: HUNG, peers: [] }],
