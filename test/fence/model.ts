@@ -11,6 +11,9 @@ const TICK_MS = 125;
 // CTDB dials a disconnected node once a second.
 const DIAL_MS = 1_000;
 
+// A connection that is back sooner may not be noticed ("What remains" in docs/safety.md).
+const AWAY_MS = 375;
+
 export class Violation extends Error {}
 
 export class Model {
@@ -141,6 +144,8 @@ export class Model {
         continue;
       if (node.peers[other.pnn].isConnected) node.setConnected(other.pnn, false);
       else if (other.isWorking && network.isOpen(node.pnn, other.pnn)) {
+        if (nowMs - Math.min(node.peers[other.pnn].sinceMs, other.peers[node.pnn].sinceMs) < AWAY_MS)
+          continue;
         // The dials of one node leave together, so its connections come up within one such period.
         const isDialed = (nowMs + (node.pnn + other.pnn) * 3 * TICK_MS) % DIAL_MS === 0;
         if (node.isRetired || other.isRetired || !network.accepts(node.pnn, other.pnn, nowMs, isDialed))
