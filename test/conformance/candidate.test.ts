@@ -47,6 +47,12 @@ async function hold(ctdbd, heard) {
   return (await ctdbd.record()).pid;
 }
 
+/** The fence has to know the keepalive first, or it would end the helpers of a silent ctdbd after 2.5 s. */
+async function silence(ctdbd) {
+  await ctdbd.fence();
+  ctdbd.set({ silent: [THIS_NODE] });
+}
+
 /** Resolves when the holder has exited. */
 async function release(ctdbd, pid) {
   process.kill(pid, 'SIGTERM');
@@ -100,7 +106,9 @@ void withEtcd("the holder's record [real time]", () => {
   });
 
   test('is written in time also when ctdbd does not answer, with a warning', async () => {
-    await using ctdbd = await startNode({ silent: [THIS_NODE] });
+    await using ctdbd = await startNode();
+    ctdbd.run();
+    await silence(ctdbd);
     const fromMs = performance.now();
     assert.equal(await ctdbd.elect(), '0');
     assertWithin(ANSWER_MS, performance.now() - fromMs);
@@ -145,7 +153,7 @@ void withEtcd('a node that starts [real time]', () => {
   test('alone waits on while ctdbd is silent, and anew after a holder or a failure', async () => {
     await using ctdbd = await startNode(ALONE);
     assert.equal(await waitOf(ctdbd, await withTimeout(ctdbd, 8)), 50);
-    ctdbd.set({ silent: [THIS_NODE] });
+    await silence(ctdbd);
     assert.ok((await waitOf(ctdbd)) < 50);
     ctdbd.set({ silent: [] });
 
