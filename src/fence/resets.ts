@@ -81,6 +81,7 @@ export class Resets {
   }
 
   #tell(to: number, agoMs: number, state: DaemonState): void {
+    if (this.outrankedBy !== undefined) return; // it is about to stop, so no other node has to
     const rank = this.#rankAgainst(to, state);
     this.#daemon.send(to, { kind: 'reset', pnn: state.pnn, rank, agoMs: Math.round(agoMs) });
   }
