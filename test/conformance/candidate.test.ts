@@ -107,7 +107,8 @@ void withEtcd("the holder's record [real time]", () => {
 
   test('is written in time also when ctdbd does not answer, with a warning', async () => {
     await using ctdbd = await startNode();
-    ctdbd.run();
+    assert.equal(await ctdbd.elect(), '0'); // which starts the fence
+    await release(ctdbd, (await ctdbd.record()).pid);
     await silence(ctdbd);
     const fromMs = performance.now();
     assert.equal(await ctdbd.elect(), '0');
