@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { DROP_IN_FILES } from '../../src/ctdb/drop-in.ts';
+import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
 import type { Architecture } from './architecture.ts';
 import { bashCompletion, zshCompletion } from './completions.ts';
 import { manPage, PAGES } from './man-pages.ts';

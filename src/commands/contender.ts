@@ -1,6 +1,6 @@
 import { printable } from '../cli/output.ts';
 import { nodeOfHolder } from '../ctdb/holder-node.ts';
-import type { KnownNode } from '../ctdb/nodes.ts';
+import type { KnownNode } from '../ctdb/tool/nodes.ts';
 import type { Contender } from '../inspect/lock-view.ts';
 import { nodeName } from './node-name.ts';
 

@@ -5,7 +5,7 @@ import { clientUrl, type Cluster, membersOf, type Node } from '../bundle/cluster
 import { readCluster } from '../bundle/format.ts';
 import { ConfigFile } from '../config/file.ts';
 import { parseLine } from '../config/line.ts';
-import { ctdbFile } from '../ctdb/paths.ts';
+import { ctdbFile } from '../ctdb/files/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
 import { FILES } from '../setup/layout.ts';
 import { readIfPresent } from '../setup/plan.ts';

@@ -3,7 +3,7 @@ import type { RunCommand } from '../base/command.ts';
 import { asDiagnostic, DiagnosticError } from '../base/errors.ts';
 import { type Cluster, numberedNodesOf } from '../bundle/cluster.ts';
 import { printable } from '../cli/output.ts';
-import { type KnownNode, listNodes } from '../ctdb/nodes.ts';
+import { type KnownNode, listNodes } from '../ctdb/tool/nodes.ts';
 import { joinedCluster } from './joined.ts';
 
 /** @param known what `node` lacks is taken from here, by its address or else by its number */

@@ -1,4 +1,4 @@
-import type { KnownNode, NodeStatus } from '../ctdb/nodes.ts';
+import type { KnownNode, NodeStatus } from '../ctdb/tool/nodes.ts';
 import { nodeName } from './node-name.ts';
 
 /** Why a node takes no part in the cluster; undefined when it does. */

@@ -1,7 +1,7 @@
 import type { RunCommand } from '../base/command.ts';
-import { withCtdbd } from './announce.ts';
-import type { CtdbNode } from './nodes.ts';
-import { outputOf, runCtdb } from './tool.ts';
+import { withCtdbd } from './socket/talk.ts';
+import type { CtdbNode } from './tool/nodes.ts';
+import { outputOf, runCtdb } from './tool/run.ts';
 
 const TIMEOUT_MS = 3_000;
 

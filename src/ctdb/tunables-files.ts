@@ -2,9 +2,9 @@ import { readdir } from 'node:fs/promises';
 import type { RunCommand } from '../base/command.ts';
 import { systemReason } from '../base/errors.ts';
 import { FileError, readFileInTime } from '../base/read-file.ts';
-import { ctdbFile, type Environment } from './paths.ts';
-import { DEFAULT_TUNABLES, parseTunables, type Tunables } from './tunables.ts';
-import { ctdbVersion, isBefore } from './version.ts';
+import { ctdbFile, type Environment } from './files/paths.ts';
+import { DEFAULT_TUNABLES, parseTunables, type Tunables } from './tool/tunables.ts';
+import { ctdbVersion, isBefore } from './tool/version.ts';
 
 const LARGEST_FILE_BYTES = 65_536;
 

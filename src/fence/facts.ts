@@ -1,5 +1,5 @@
 /** What the rule knows. */
-import type { Standing } from '../ctdb/control-port.ts';
+import type { Standing } from '../ctdb/socket/control-port.ts';
 import type { Limits } from './timing.ts';
 
 /** Another node, as this one sees it. */

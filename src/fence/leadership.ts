@@ -1,5 +1,5 @@
 /** Who leads and who holds the lock, as far as CTDB's broadcasts and etcd have shown it. */
-import type { DaemonState } from '../ctdb/control-port.ts';
+import type { DaemonState } from '../ctdb/socket/control-port.ts';
 import { nodeOfHolder } from '../ctdb/holder-node.ts';
 import type { Observation } from './facts.ts';
 import type { LockView } from './lock-watch.ts';

@@ -1,5 +1,5 @@
 /** What the fence knows of the connection to one other node. Instants are on the scale of `Clock.now()`. */
-import type { Standing } from '../ctdb/control-port.ts';
+import type { Standing } from '../ctdb/socket/control-port.ts';
 import type { Peer } from './facts.ts';
 import { type Limits, NEWS_MS, PING_MS, QUIET_MS } from './timing.ts';
 

@@ -1,5 +1,5 @@
 /** Asks ctdbd, pings the other nodes, and makes the observation for the rule. */
-import type { Daemon, DaemonState, Standing } from '../ctdb/control-port.ts';
+import type { Daemon, DaemonState, Standing } from '../ctdb/socket/control-port.ts';
 import { giveUpMs } from '../ctdb/give-up.ts';
 import type { Holder, Observation, Self } from './facts.ts';
 import { Leadership } from './leadership.ts';

@@ -1,7 +1,7 @@
 /** Tells the administrator what the fence has done: in CTDB's log, and in the report that the commands read. */
 import type { Log } from '../base/log.ts';
-import type { DaemonState } from '../ctdb/control-port.ts';
-import type { FenceReport } from '../ctdb/fence-report.ts';
+import type { DaemonState } from '../ctdb/socket/control-port.ts';
+import type { FenceReport } from './report.ts';
 import { type Facts, isLost } from './facts.ts';
 import type { Cause } from './rule.ts';
 import type { Limits } from './timing.ts';

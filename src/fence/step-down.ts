@@ -2,7 +2,7 @@
  * A holder that is alone and unhealthy serves no public address, and keeps all other nodes fenced. So it steps down for a
  * while, in which they can take the lock.
  */
-import type { DaemonState } from '../ctdb/control-port.ts';
+import type { DaemonState } from '../ctdb/socket/control-port.ts';
 import type { Observation } from './facts.ts';
 import { QUIET_MS } from './timing.ts';
 

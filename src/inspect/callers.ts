@@ -1,5 +1,5 @@
 import type { RunCommand } from '../base/command.ts';
-import { outputOf } from '../ctdb/tool.ts';
+import { outputOf } from '../ctdb/tool/run.ts';
 
 const CTDB_PORT = 4379;
 const TIMEOUT_MS = 3_000;

@@ -5,7 +5,7 @@ import { readFileInTime } from '../base/read-file.ts';
 import type { Config } from '../config/config.ts';
 import { type ConfigChoice, loadConfig, type LoadedConfig, makeConfig } from '../config/loader.ts';
 import { findLockName, nameInSmbConf } from '../config/lock-name.ts';
-import { ctdbFile } from '../ctdb/paths.ts';
+import { ctdbFile } from '../ctdb/files/paths.ts';
 import { lockDirectory } from '../lock/lock-key.ts';
 import type { System } from './system.ts';
 

@@ -1,7 +1,7 @@
 /** What on this node can make the fence act too often, or do harm. */
 import type { RunCommand } from '../base/command.ts';
 import { readTcpRetries } from '../ctdb/give-up.ts';
-import { findLargestDatabase, readLastRecoveryMs } from '../ctdb/recovery.ts';
+import { findLargestDatabase, readLastRecoveryMs } from '../ctdb/tool/recovery.ts';
 import { unlessGone } from '../process/process-table.ts';
 import { inspectShares } from './shares.ts';
 

@@ -1,6 +1,6 @@
 import { sleepUntil } from '../base/clock.ts';
 import { EtcdError } from '../base/errors.ts';
-import { type CtdbLeader, ctdbLeader } from '../ctdb/leader.ts';
+import { type CtdbLeader, ctdbLeader } from '../ctdb/tool/leader.ts';
 import { catchEtcdError } from './call.ts';
 import { type CallFailure, explain } from './explain.ts';
 import { isHolderDead, type LockView, viewLock } from './lock-view.ts';

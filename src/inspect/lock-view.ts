@@ -4,7 +4,7 @@ import { isContenderKey, type AdminMember } from '../etcd/admin.ts';
 import { EtcdError } from '../base/errors.ts';
 import { parseHolder, type HolderRecord } from '../lock/holder-record.ts';
 import type { RunCommand } from '../base/command.ts';
-import { ownPnn, pnnOfHost } from '../ctdb/leader.ts';
+import { ownPnn, pnnOfHost } from '../ctdb/tool/leader.ts';
 import { isDying } from '../lock/contention.ts';
 import type { LocalHost } from '../lock/local-host.ts';
 import type { Members } from '../cluster/members.ts';

@@ -1,8 +1,8 @@
 import type { RunCommand } from '../base/command.ts';
-import { askCtdbd } from '../ctdb/announce.ts';
-import type { DaemonState } from '../ctdb/control-port.ts';
-import { isLoneStart } from '../ctdb/lone-start.ts';
-import { outputOf, runCtdb } from '../ctdb/tool.ts';
+import { askCtdbd } from '../ctdb/socket/talk.ts';
+import type { DaemonState } from '../ctdb/socket/control-port.ts';
+import { isLoneStart } from '../election/lone-start.ts';
+import { outputOf, runCtdb } from '../ctdb/tool/run.ts';
 
 const TIMEOUT_MS = 1_000;
 

@@ -2,10 +2,10 @@
 import type { RunCommand } from '../base/command.ts';
 import { SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
-import { type CtdbConf, readCtdbConf } from '../ctdb/conf.ts';
-import { isDown, noAnswerOf } from '../ctdb/daemon.ts';
-import type { Environment } from '../ctdb/paths.ts';
-import { outputOf, runCtdb } from '../ctdb/tool.ts';
+import { type CtdbConf, readCtdbConf } from '../ctdb/files/conf.ts';
+import { isDown, noAnswerOf } from '../ctdb/tool/daemon.ts';
+import type { Environment } from '../ctdb/files/paths.ts';
+import { outputOf, runCtdb } from '../ctdb/tool/run.ts';
 import { patiently } from './plan.ts';
 
 // The usual limits are made for monitoring. A change of the node can wait for a busy machine.

@@ -4,7 +4,7 @@ import { PROGRAM } from '../cli/table.ts';
 import { mayHoldSecret } from '../config/file.ts';
 import type { KeyName } from '../config/keys.ts';
 import { type Assignment, parseLine } from '../config/line.ts';
-import { parseLockString } from '../ctdb/lock-string.ts';
+import { parseLockString } from '../ctdb/files/lock-string.ts';
 import { FILES } from './layout.ts';
 import type { Syntax } from './settings.ts';
 

@@ -7,9 +7,9 @@ import { stat } from 'node:fs/promises';
 import { clusterIdText } from '../base/ids.ts';
 import type { Cluster } from '../bundle/cluster.ts';
 import { readCluster } from '../bundle/format.ts';
-import { DROP_IN_FILES } from '../ctdb/drop-in.ts';
-import { lockStringOf } from '../ctdb/lock-string.ts';
-import { ctdbFile, type Environment } from '../ctdb/paths.ts';
+import { DROP_IN_FILES } from '../ctdb/files/drop-in.ts';
+import { lockStringOf } from '../ctdb/files/lock-string.ts';
+import { ctdbFile, type Environment } from '../ctdb/files/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
 import {
   ACCEPTED_WARNINGS,

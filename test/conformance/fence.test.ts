@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { readFenceReport } from '../../src/ctdb/fence-report.ts';
+import { readFenceReport } from '../../src/fence/report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { makeMachine } from '../../src/fence/machine.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';

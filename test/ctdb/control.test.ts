@@ -68,7 +68,7 @@ async function checkCallIsIgnored(cluster, nodes) {
 }
 
 const ANNOUNCE = `
-  const { ControlClient } = await import('${new URL('../../src/ctdb/control.ts', import.meta.url)}');
+  const { ControlClient } = await import('${new URL('../../src/ctdb/socket/control.ts', import.meta.url)}');
   const client = new ControlClient(process.argv[1], () => undefined);
   const state = () => new Promise((resolve) => client.readState(resolve));
   await state();

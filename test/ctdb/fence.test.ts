@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { readNodeState } from '../../src/ctdb/node-state.ts';
+import { readNodeState } from '../../src/ctdb/tool/node-state.ts';
 import { spawnTied } from '../support/processes.ts';
 import { waitFor, within } from '../support/wait.ts';
 import { followerIsCutOff, halfCut, leaderIsCutOff, stopsOf } from './support/scripts.ts';

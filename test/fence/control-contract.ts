@@ -1,7 +1,7 @@
 // What the fence relies on in ctdbd. test/ctdb/control.test.ts holds four releases of CTDB to it, and
 // test/conformance/fence.test.ts the fake ctdbd.
 import assert from 'node:assert/strict';
-import { ControlClient } from '../../src/ctdb/control.ts';
+import { ControlClient } from '../../src/ctdb/socket/control.ts';
 import { waitFor } from '../support/wait.ts';
 import { stateOf } from './doubles.ts';
 

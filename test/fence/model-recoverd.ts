@@ -1,6 +1,6 @@
 /** CTDB's recovery daemon and its holder: broadcasts, elections and recoveries, as in Samba's ctdb/server/ctdb_recoverd.c. */
 import { marginMsOf } from '../../src/config/timing.ts';
-import { isLoneStart, loneWaitMs } from '../../src/ctdb/lone-start.ts';
+import { isLoneStart, loneWaitMs } from '../../src/election/lone-start.ts';
 import { addressOf } from './doubles.ts';
 
 const BROADCAST_MS = 1_000;

@@ -16,7 +16,7 @@ const [rule, situation, facts, observer, link, stop, loop, timing, lockWatch, le
 ].map(inFile);
 
 const [resets, stepDown, leadership] = ['resets', 'step-down', 'leadership'].map(inFile);
-const ctdb = (name, ...rest) => ({ ...rule(...rest), file: `src/ctdb/${name}.ts` });
+const inSource = (path, ...rest) => ({ ...rule(...rest), file: `src/${path}.ts` });
 
 const LOST = "link !== 'answering' || silentMs >= patienceMs";
 const LEADS = "isGivenUp && leader !== undefined && sideOf(leader) !== 'unreachable'";
@@ -149,13 +149,13 @@ export const MUTATIONS = [
   link('a stall is no silence', 'this.#owedMs(nowMs) + this.stallMs(nowMs)', 'this.#owedMs(nowMs)'),
   loop('a node that has stalled keeps its rank', '!this.#observer.hasOverslept(this.#tools.now())', 'true'),
   situation('a holder without a name is taken to be near', 'isGivenUp && !facts.hasBroadcasts', 'isGivenUp'),
-  ctdb(
-    'lone-start',
+  inSource(
+    'election/lone-start',
     'a node that starts alone takes a free lock',
     'if (!isLoneStart(state)) return 0;',
     'return 0;',
   ),
-  ctdb('give-up', 'ControlTimeout does not count', 'controlTimeoutMs || Infinity', 'Infinity'),
+  inSource('ctdb/give-up', 'ControlTimeout does not count', 'controlTimeoutMs || Infinity', 'Infinity'),
   observer('tcp_retries2 does not count', 'tcpRetries: this.#tcpRetries', 'tcpRetries: undefined'),
   observer('the limits of other nodes do not count', 'Math.min(shortestMs, link.giveUpMs)', 'Infinity'),
   rule('an unhealthy holder keeps the lock', '(s) => s.stepsDown', '() => false'),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { DROP_IN_FILES } from '../../src/ctdb/drop-in.ts';
+import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
 import { makeSite } from '../support/join-network.ts';
 import { PREVIOUS } from '../support/previous-release.ts';
 

@@ -1,4 +1,4 @@
-import { parseLockString } from '../../src/ctdb/lock-string.ts';
+import { parseLockString } from '../../src/ctdb/files/lock-string.ts';
 import { configWith } from './transport.ts';
 
 export const HELPER = '/usr/libexec/ctdb/ctdb_etcd_lock';

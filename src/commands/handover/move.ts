@@ -5,9 +5,9 @@
  */
 import { sleepUntil, whenAborted } from '../../base/clock.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
-import type { Daemon } from '../../ctdb/control-port.ts';
-import { ctdbLeader } from '../../ctdb/leader.ts';
-import { outputOf, runCtdb } from '../../ctdb/tool.ts';
+import type { Daemon } from '../../ctdb/socket/control-port.ts';
+import { ctdbLeader } from '../../ctdb/tool/leader.ts';
+import { outputOf, runCtdb } from '../../ctdb/tool/run.ts';
 import type { HandoverTools, Plan } from './plan.ts';
 
 export interface MoveTools extends HandoverTools {

@@ -1,11 +1,11 @@
 /** Decides whether the lead can be moved, and to which nodes. Changes nothing. */
 import { sleepUntil } from '../../base/clock.ts';
 import { SetupError } from '../../base/errors.ts';
-import type { NoAnswer } from '../../ctdb/daemon.ts';
-import { readRecoveryState } from '../../ctdb/node-state.ts';
-import { type NodeRole, readLeaderRoles } from '../../ctdb/leader-role.ts';
-import { ctdbLeader } from '../../ctdb/leader.ts';
-import { ctdbVersion, isBefore } from '../../ctdb/version.ts';
+import type { NoAnswer } from '../../ctdb/tool/daemon.ts';
+import { readRecoveryState } from '../../ctdb/tool/node-state.ts';
+import { type NodeRole, readLeaderRoles } from '../../ctdb/tool/leader-role.ts';
+import { ctdbLeader } from '../../ctdb/tool/leader.ts';
+import { ctdbVersion, isBefore } from '../../ctdb/tool/version.ts';
 import type { CommandContext } from '../context.ts';
 import { nodeName, readKnownNodes } from '../node-name.ts';
 import { downStateOf } from '../nodes-down.ts';

@@ -1,6 +1,6 @@
 import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
-import { ctdbLeader, ownPnn, pnnOfHost } from '../../ctdb/leader.ts';
+import { ctdbLeader, ownPnn, pnnOfHost } from '../../ctdb/tool/leader.ts';
 import type { CommandContext } from '../context.ts';
 import { joinedCluster } from '../joined.ts';
 import { withoutCtdbd } from './plan.ts';

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError, systemReason } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
-import { outputOf } from '../../ctdb/tool.ts';
+import { outputOf } from '../../ctdb/tool/run.ts';
 import { FILES } from '../../setup/layout.ts';
 import { type EtcdProgram, programIn } from '../../setup/member-files.ts';
 import { readIfPresent } from '../../setup/plan.ts';

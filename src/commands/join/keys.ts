@@ -2,7 +2,7 @@
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { parseLockString } from '../../ctdb/lock-string.ts';
+import { parseLockString } from '../../ctdb/files/lock-string.ts';
 import { readRunningLock } from '../../setup/ask-ctdb.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { FILES } from '../../setup/layout.ts';

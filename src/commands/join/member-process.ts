@@ -4,7 +4,7 @@ import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import { clientUrl, PEER_PORT } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { outputOf } from '../../ctdb/tool.ts';
+import { outputOf } from '../../ctdb/tool/run.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
 import { SERVICE } from '../../setup/layout.ts';
 import { type DataPlace, discardText, hasLog } from '../../setup/member-data.ts';

@@ -3,7 +3,7 @@ import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
-import { outputOf } from '../../ctdb/tool.ts';
+import { outputOf } from '../../ctdb/tool/run.ts';
 import { writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';

@@ -7,7 +7,7 @@ import { dirname } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { Args } from '../../cli/table.ts';
-import { parseLockString } from '../../ctdb/lock-string.ts';
+import { parseLockString } from '../../ctdb/files/lock-string.ts';
 import { readRunningLock } from '../../setup/ask-ctdb.ts';
 import { removeFile } from '../../setup/files.ts';
 import { type Journal, saveJournal } from '../../setup/journal.ts';

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { chown, readFile, realpath, rename } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { CLIENT_PORT } from '../../bundle/cluster.ts';
-import { outputOf } from '../../ctdb/tool.ts';
+import { outputOf } from '../../ctdb/tool/run.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
 import { onPath, syncDirectory } from '../../setup/files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';

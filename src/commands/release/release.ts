@@ -2,7 +2,7 @@ import { EtcdError } from '../../base/errors.ts';
 import { formatFields, paint, printable } from '../../cli/output.ts';
 import { type Args, choiceOf } from '../../cli/table.ts';
 import type { KeyValue } from '../../cluster/member.ts';
-import type { KnownNode } from '../../ctdb/nodes.ts';
+import type { KnownNode } from '../../ctdb/tool/nodes.ts';
 import { catchEtcdError } from '../../inspect/call.ts';
 import { type Contender, leaseText, viewLock } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';

@@ -1,6 +1,6 @@
 import { clusterIdText } from '../../base/ids.ts';
-import { isDown } from '../../ctdb/daemon.ts';
-import type { CtdbLeader } from '../../ctdb/leader.ts';
+import { isDown } from '../../ctdb/tool/daemon.ts';
+import type { CtdbLeader } from '../../ctdb/tool/leader.ts';
 import { type Contender, isHolderDead, leaseText, type LockView } from '../../inspect/lock-view.ts';
 import type { CommandContext } from '../context.ts';
 import { agrees } from './text.ts';

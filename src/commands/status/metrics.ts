@@ -1,7 +1,7 @@
 import type { CertificateExpiry } from '../../inspect/tls/expiry.ts';
 import type { Probe } from '../../inspect/endpoint.ts';
 import type { FenceProcess, FoundReport } from '../../inspect/fence.ts';
-import type { CtdbLeader } from '../../ctdb/leader.ts';
+import type { CtdbLeader } from '../../ctdb/tool/leader.ts';
 import { type LockView, leaseText } from '../../inspect/lock-view.ts';
 import { printable } from '../../cli/output.ts';
 import { agrees } from './text.ts';

@@ -1,10 +1,10 @@
 /** This node: whether it serves, its fence, and the nodes that it misses. */
 import type { RunCommand } from '../../base/command.ts';
 import { type Output, paint, printable, type Style } from '../../cli/output.ts';
-import type { FenceReport } from '../../ctdb/fence-report.ts';
-import { type NodeState, readNodeState } from '../../ctdb/node-state.ts';
+import type { FenceReport } from '../../fence/report.ts';
+import { type NodeState, readNodeState } from '../../ctdb/tool/node-state.ts';
 import { type FenceProcess, findFence, findFenceReport } from '../../inspect/fence.ts';
-import { type KnownNode, type NodeStatus, readNodeStatus } from '../../ctdb/nodes.ts';
+import { type KnownNode, type NodeStatus, readNodeStatus } from '../../ctdb/tool/nodes.ts';
 import type { Lock } from '../../inspect/lock.ts';
 import { readKnownNodes } from '../node-name.ts';
 import { describeNodesDown, downStateOf } from '../nodes-down.ts';

@@ -16,7 +16,7 @@ import { withMemberOnly } from '../joined.ts';
 import { readKnownNodes } from '../node-name.ts';
 import { findFence, findFenceReport } from '../../inspect/fence.ts';
 import { WAITS_FOR_PEERS } from '../../inspect/connection.ts';
-import { ctdbLeader } from '../../ctdb/leader.ts';
+import { ctdbLeader } from '../../ctdb/tool/leader.ts';
 import { findV2Lock } from '../../etcd/v2-lock.ts';
 import { metricsText, type Observation } from './metrics.ts';
 import { type LockView, viewLock, withPnn } from '../../inspect/lock-view.ts';

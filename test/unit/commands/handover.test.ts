@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { moveLead } from '../../../src/commands/handover/move.ts';
 import { planHandover } from '../../../src/commands/handover/plan.ts';
-import { DROP_IN_FILES } from '../../../src/ctdb/drop-in.ts';
+import { DROP_IN_FILES } from '../../../src/ctdb/files/drop-in.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 const ELECTION_TIMEOUT_MS = 3_000;

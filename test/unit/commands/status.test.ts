@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { EtcdError } from '../../../src/base/errors.ts';
 import { memberRow, memberTable } from '../../../src/commands/status/members.ts';
-import { ctdbLeader } from '../../../src/ctdb/leader.ts';
+import { ctdbLeader } from '../../../src/ctdb/tool/leader.ts';
 import { viewLock, withPnn } from '../../../src/inspect/lock-view.ts';
 import { healthyFacts } from '../../support/facts.ts';
 

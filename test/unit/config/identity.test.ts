@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readLockDirectory } from '../../../src/config/identity.ts';
 import { findLockName } from '../../../src/config/lock-name.ts';
-import { formatLockString, withLockString } from '../../../src/ctdb/lock-string.ts';
+import { formatLockString, withLockString } from '../../../src/ctdb/files/lock-string.ts';
 import { lockDirectory } from '../../../src/lock/lock-key.ts';
 import { configErrorOf, configOf } from '../../support/config-text.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { ConfigError } from '../../../src/base/errors.ts';
 import { loadConfig } from '../../../src/config/loader.ts';
-import { ctdbFile } from '../../../src/ctdb/paths.ts';
+import { ctdbFile } from '../../../src/ctdb/files/paths.ts';
 import { configErrorOf, configOf, NO_IDENTITY } from '../../support/config-text.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { nodeAddresses } from '../../../src/ctdb/nodes.ts';
+import { nodeAddresses } from '../../../src/ctdb/tool/nodes.ts';
 import { isShared } from '../../../src/etcd/is-shared.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 

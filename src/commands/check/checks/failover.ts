@@ -1,6 +1,6 @@
 /** How the timing of the lock and that of CTDB work together. See "Timing profiles" in docs/operations.md. */
 import { PROFILES } from '../../../ctdb/profiles.ts';
-import { DEFAULT_TUNABLES, nodeTimeoutOf, type Tunables } from '../../../ctdb/tunables.ts';
+import { DEFAULT_TUNABLES, nodeTimeoutOf, type Tunables } from '../../../ctdb/tool/tunables.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Findings, note, warning } from '../finding.ts';
 

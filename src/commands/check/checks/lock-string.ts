@@ -4,7 +4,7 @@ import { nearest } from '../../../base/nearest.ts';
 import { PROGRAM } from '../../../cli/table.ts';
 import type { Identity } from '../../../config/config.ts';
 import { KEYS } from '../../../config/keys.ts';
-import { formatLockString } from '../../../ctdb/lock-string.ts';
+import { formatLockString } from '../../../ctdb/files/lock-string.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { lockDirectory } from '../../../lock/lock-key.ts';

@@ -1,6 +1,6 @@
 /** Whether this ctdbd, its list of nodes and the other nodes agree on who belongs to the cluster. */
 import { PROGRAM } from '../../../cli/table.ts';
-import type { CtdbNode } from '../../../ctdb/nodes.ts';
+import type { CtdbNode } from '../../../ctdb/tool/nodes.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { nodeName } from '../../node-name.ts';
 import { detail, type Findings, warning } from '../finding.ts';

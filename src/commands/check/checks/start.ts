@@ -1,4 +1,4 @@
-import { loneWaitMs } from '../../../ctdb/lone-start.ts';
+import { loneWaitMs } from '../../../election/lone-start.ts';
 import { PROFILES } from '../../../ctdb/profiles.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Findings, warning } from '../finding.ts';

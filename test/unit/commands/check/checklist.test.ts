@@ -7,7 +7,7 @@ import { diagnosticText } from '../../../../src/base/diagnostic.ts';
 import { EtcdError } from '../../../../src/base/errors.ts';
 import { runChecks } from '../../../../src/commands/check/checklist.ts';
 import { needsAction } from '../../../../src/commands/check/finding.ts';
-import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tunables.ts';
+import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
 import { FILES } from '../../../../src/setup/layout.ts';
 import { Authority } from '../../../support/certificates.ts';
 import { healthyFacts, HELPER, LOCK_STRING, setLockString } from '../../../support/facts.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { runChecks } from '../../../../src/commands/check/checklist.ts';
 import { needsAction } from '../../../../src/commands/check/finding.ts';
 import { PROFILES } from '../../../../src/ctdb/profiles.ts';
-import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tunables.ts';
+import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
 import { healthyFacts } from '../../../support/facts.ts';
 
 function findingsOf({

@@ -4,7 +4,7 @@ import { diagnosticText } from '../../../../src/base/diagnostic.ts';
 import { runChecks } from '../../../../src/commands/check/checklist.ts';
 import { needsAction } from '../../../../src/commands/check/finding.ts';
 import { pluginResult } from '../../../../src/commands/check/plugin.ts';
-import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tunables.ts';
+import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
 import { healthyFacts } from '../../../support/facts.ts';
 
 function factsOf({ config, tunables, risks, report, ctdb }) {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { diagnosticText } from '../../../../src/base/diagnostic.ts';
 import { runChecks } from '../../../../src/commands/check/checklist.ts';
 import { needsAction } from '../../../../src/commands/check/finding.ts';
-import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tunables.ts';
+import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
 import { findRefusedCallers } from '../../../../src/inspect/callers.ts';
 import { healthyFacts } from '../../../support/facts.ts';
 

@@ -1,5 +1,5 @@
 /** Short talks with a ctdbd over its socket, for what the tool `ctdb` cannot do or is too slow for. None rejects. */
-import { socketOf } from './caller.ts';
+import { socketOf } from '../caller.ts';
 import { ControlClient } from './control.ts';
 import type { Daemon, DaemonState } from './control-port.ts';
 

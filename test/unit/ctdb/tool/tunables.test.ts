@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { readTunablesFiles } from '../../../src/ctdb/tunables-files.ts';
-import { DEFAULT_TUNABLES, parseTunables } from '../../../src/ctdb/tunables.ts';
-import { removeTemporaryDirectory, temporaryDirectory } from '../../support/processes.ts';
+import { readTunablesFiles } from '../../../../src/ctdb/tunables-files.ts';
+import { DEFAULT_TUNABLES, parseTunables } from '../../../../src/ctdb/tool/tunables.ts';
+import { removeTemporaryDirectory, temporaryDirectory } from '../../../support/processes.ts';
 
 for (const [text, value] of [
   ['KeepaliveLimit=12', 12],

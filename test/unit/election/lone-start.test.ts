@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { loneWaitMs } from '../../../src/ctdb/lone-start.ts';
+import { loneWaitMs } from '../../../src/election/lone-start.ts';
 
 const start = (connected, all, changes) => ({
   hasEverRecovered: false,

@@ -1,7 +1,7 @@
 /** The leader role: whether a node may lead. It starts as `leader capability` in ctdb.conf, and ctdbd keeps it in memory. */
-import type { RunCommand } from '../base/command.ts';
+import type { RunCommand } from '../../base/command.ts';
 import { type NodeStatus, readNodeStatus } from './nodes.ts';
-import { rowsOf, runCtdb } from './tool.ts';
+import { rowsOf, runCtdb } from './run.ts';
 
 export interface NodeRole extends NodeStatus {
   /** Undefined when the node does not answer. */

@@ -1,6 +1,6 @@
 /** The wait of `lone-start.ts`. Each attempt is a process of its own, so its end is kept in a file beside ctdbd's socket. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { besideSocket } from './caller.ts';
+import { besideSocket } from '../ctdb/caller.ts';
 
 const FILE = 'etcd_lock_wait.json';
 

@@ -2,7 +2,7 @@
  * The folder `ctdb` has all that this program knows of CTDB: its files, its tools, and ctdbd's socket (`control.ts`). It
  * decides nothing about who holds the lock. This file runs the tool `ctdb`, always with a timeout.
  */
-import type { CommandOutcome, RunCommand } from '../base/command.ts';
+import type { CommandOutcome, RunCommand } from '../../base/command.ts';
 
 // A working ctdbd answers in about 15 ms; the slowest call seen during a recovery took 0.67 s.
 const TIMEOUT_MS = 3_000;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readNodeState } from '../../../src/ctdb/node-state.ts';
+import { readNodeState } from '../../../../src/ctdb/tool/node-state.ts';
 
 const printed = (stdout) => ({ kind: 'exited', code: 0, stdout, stderr: '' });
 const failed = (stderr) => ({ kind: 'exited', code: 1, stdout: '', stderr });

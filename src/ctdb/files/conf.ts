@@ -1,5 +1,5 @@
-import type { RunCommand } from '../base/command.ts';
-import { FileError, readFileInTime } from '../base/read-file.ts';
+import type { RunCommand } from '../../base/command.ts';
+import { FileError, readFileInTime } from '../../base/read-file.ts';
 import { ctdbFile, type Environment } from './paths.ts';
 
 /** What CTDB on this node reads from its configuration file. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { listNodes, readNodeStatus } from '../../../src/ctdb/nodes.ts';
-import { nodeTimeoutOf, readTunables } from '../../../src/ctdb/tunables.ts';
+import { listNodes, readNodeStatus } from '../../../../src/ctdb/tool/nodes.ts';
+import { nodeTimeoutOf, readTunables } from '../../../../src/ctdb/tool/tunables.ts';
 
 const prints =
   (stdout, code = 0) =>

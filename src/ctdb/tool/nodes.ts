@@ -1,9 +1,9 @@
 /** The nodes of the cluster. CTDB leaves out entries that were deleted from the nodes file, so PNNs can have gaps. */
 import { isIP } from 'node:net';
-import type { RunCommand } from '../base/command.ts';
-import { readFileInTime } from '../base/read-file.ts';
-import { ctdbFile, type Environment } from './paths.ts';
-import { rowsOf, runCtdb } from './tool.ts';
+import type { RunCommand } from '../../base/command.ts';
+import { readFileInTime } from '../../base/read-file.ts';
+import { ctdbFile, type Environment } from '../files/paths.ts';
+import { rowsOf, runCtdb } from './run.ts';
 
 // Half of the 4 s in which CTDB gets its answer.
 const ADDRESSES_TIMEOUT_MS = 2_000;

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { unlessGone } from '../process/process-table.ts';
-import { besideSocket } from './caller.ts';
+import { besideSocket } from '../ctdb/caller.ts';
 
 /** Instants are in ISO 8601. */
 export interface FenceReport {

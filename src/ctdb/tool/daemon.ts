@@ -1,6 +1,6 @@
 /** Why ctdbd gave no answer. Only the tool's own words mean that it does not run: the tool also fails for other reasons. */
-import type { CommandOutcome } from '../base/command.ts';
-import { errorText } from '../base/errors.ts';
+import type { CommandOutcome } from '../../base/command.ts';
+import { errorText } from '../../base/errors.ts';
 
 export interface NoAnswer {
   /** `missing`: CTDB is not installed; installation.ts finds the tool of a ctdbd that runs. */

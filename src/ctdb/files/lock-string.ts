@@ -1,12 +1,12 @@
 /** The value of `cluster lock` in ctdb.conf: the path of a lock file, or `!` and the command line of a helper. */
 import { resolve } from 'node:path';
-import { UsageError } from '../base/errors.ts';
-import { clusterIdText } from '../base/ids.ts';
-import { parseCommandLine } from '../cli/parse.ts';
-import { PROGRAM } from '../cli/table.ts';
-import { KEYS } from '../config/keys.ts';
-import type { ConfigChoice } from '../config/loader.ts';
-import { lockDirectory } from '../lock/lock-key.ts';
+import { UsageError } from '../../base/errors.ts';
+import { clusterIdText } from '../../base/ids.ts';
+import { parseCommandLine } from '../../cli/parse.ts';
+import { PROGRAM } from '../../cli/table.ts';
+import { KEYS } from '../../config/keys.ts';
+import type { ConfigChoice } from '../../config/loader.ts';
+import { lockDirectory } from '../../lock/lock-key.ts';
 import { ctdbFile, type Environment } from './paths.ts';
 
 export type LockString =

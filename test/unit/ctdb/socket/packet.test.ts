@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { PacketReader, ProtocolError, words } from '../../../src/ctdb/packet.ts';
-import { nodesOf, noteOf, publicAddressesOf, vnnMapOf } from '../../../src/ctdb/replies.ts';
-import { values } from '../../support/properties.ts';
+import { PacketReader, ProtocolError, words } from '../../../../src/ctdb/socket/packet.ts';
+import { nodesOf, noteOf, publicAddressesOf, vnnMapOf } from '../../../../src/ctdb/socket/replies.ts';
+import { values } from '../../../support/properties.ts';
 
 const bytes = (options) => fc.uint8Array(options).map((array) => Buffer.from(array));
 const data = bytes({ maxLength: 80 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noAnswerOf } from '../../../src/ctdb/daemon.ts';
+import { noAnswerOf } from '../../../../src/ctdb/tool/daemon.ts';
 
 const failing = (stderr) => ({ kind: 'exited', code: 1, stdout: '', stderr });
 const connecting = (errno) =>
