@@ -93,9 +93,10 @@ void describe('an error', () => {
   test('the parent has died before the helper looks, and PID 1 has adopted it', async () => {
     await using bench = await LockBench.make(cluster);
     const [command = '', ...args] = inPidNamespace('asInit');
-    // PID 1 is the outer shell; the one that starts the helper ends at once, and cat reads the answer.
-    const script = '( ( sleep 0.3; exec "$0" -c "$1" ) & ) | cat';
-    const words = [...args, 'sh', '-c', `${script}; wait`, helperProgram(), bench.configFile];
+    // PID 1 is the outer shell. The orphan becomes the helper only when its parent has ended, and cat reads the answer.
+    const orphan = 'until grep -qx "PPid:.1" /proc/$$/status; do sleep 0.05; done; exec "$@"';
+    const script = '( sh -c "$0" sh "$@" & ) | cat; wait';
+    const words = [...args, 'sh', '-c', script, orphan, helperProgram(), '-c', bench.configFile];
     const { stdout, stderr } = await run(command, words);
     assert.equal(stdout, '3');
     assert.match(stderr, /PID 1.* \[take-pid1\]$/m);

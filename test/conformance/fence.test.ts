@@ -207,11 +207,12 @@ void describe('the fence', { concurrency: 4 }, () => {
     await ctdbd.until('the node is stopped', () => ctdbd.state.bans > 0 && !isRunning(smbd.session));
   });
 
+  // The fence gives etcd 4 s to answer.
   for (const [name, damage] of [
     ['is gone', (file) => rm(file)],
     ['has a mistake', (file) => writeFile(file, 'lock_ttl = soon\n')],
   ])
-    test(`keeps its configuration when the file ${name}, and finds a holder on a lost node`, async () => {
+    test(`keeps its configuration when the file ${name}, and finds a holder on a lost node [real time]`, async () => {
       const netbios_name = name.replaceAll(' ', '-').toUpperCase();
       const [, lease] = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '300']));
       const process = { pid: 1, startTicks: 1, bootId: 'boot', namespaces: '1/2' };
@@ -223,7 +224,7 @@ void describe('the fence', { concurrency: 4 }, () => {
       ctdbd.set(NODE_2_IS_LOST);
       await ctdbd.until('the node is stopped', async () => {
         await etcd.etcdctl(['lease', 'keep-alive', '--once', lease]);
-        return ctdbd.state.bans > 0 && /Fencing/.test(ctdbd.log);
+        return ctdbd.state.bans > 0 && /Fencing/.test(ctdbd.log) && ctdbd.lines('fence-failed').length > 0;
       });
       assert.deepEqual(
         [ctdbd.lines('fence-other-side').length, ctdbd.lines('fence-failed').length],
