@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
+import { writeFenceReport } from '../../src/fence/report.ts';
+import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
 import { Authority } from '../support/certificates.ts';
 import { configOf } from '../support/config-text.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
@@ -11,7 +13,7 @@ import { codeOf, namedIn } from '../support/identifiers.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { RELEASES } from '../support/previous-release.ts';
-import { run, runChecked, spawnTied, temporaryDirectory } from '../support/processes.ts';
+import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 
 function assertNoneGone(old, present) {
   assert.notEqual(old.length, 0);
@@ -128,11 +130,13 @@ function compareWith(release) {
 
     await cluster.etcdctl(['put', `${bench.directory}waiting`, 'x']);
     await compareJson('status');
-    // The metric of the fence is there only beside a process that is called ctdbd.
-    using ctdbd = spawnTied(join(await bench.script('ctdbd', 'read -r _'), 'ctdbd'), []);
+    // The metrics of the fence are there only beside a ctdbd, and one of them only while the node is fenced.
+    await using ctdbd = await FakeCtdbd.start({});
+    const fenced = { cause: 'fence-no-etcd', reason: 'etcd is silent', since: '2026-01-01T00:00:00.000Z' };
+    await writeFenceReport(ctdbd.process.pid, { fenced });
     await bench.script(
       'ctdb',
-      `case "$*" in *getpid) echo ${ctdbd.pid} ;; *leader | *pnn) echo 5 ;; *) exit 1 ;; esac`,
+      `case "$*" in *getpid) echo ${ctdbd.process.pid} ;; *leader | *pnn) echo 5 ;; *) exit 1 ;; esac`,
     );
     const [old, present] = (await outputsOf(['status', '--openmetrics'], env)).map(seriesOf);
     assertNoneGone(old, present);

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { appendFile, copyFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { RELEASES } from '../support/previous-release.ts';
+import { RELEASE_1_3 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 import { SECOND_PORT } from './support/node.ts';
 import { followerIsCutOff, stopsOf } from './support/scripts.ts';
@@ -172,7 +172,7 @@ stage('the fence and the administrator', {}, (scene) => {
     async (trial, play, test) => {
       const { leader, other: target, third } = trial;
       // That release turns the leader role of the other nodes off meanwhile.
-      const old = await RELEASES.find(({ version }) => version === '1.3.0').build();
+      const old = await RELEASE_1_3.build();
       await copyFile(old, join(trial.ctdb.shared, 'ctdb_etcd_lock'));
       const fault = async () => {
         // It dies with its node.

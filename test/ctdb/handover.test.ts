@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { PROFILES } from '../../src/ctdb/profiles.ts';
-import { RELEASES } from '../support/previous-release.ts';
+import { RELEASE_1_3 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 import { Bed, SHORT } from './support/bed.ts';
 import { HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
@@ -17,7 +17,7 @@ async function handover(node, ...args) {
   return { status, ...said, id: /\[(\S+)\]$/.exec(said.error)?.[1], tookMs: performance.now() - fromMs };
 }
 
-const RELEASE_WITH_ROLES = RELEASES.find(({ version }) => version === '1.3.0');
+const RELEASE_WITH_ROLES = RELEASE_1_3;
 
 const mayLead = async (node) => (await node.ctdb('getcapabilities')).includes('LEADER: YES');
 const allMayLead = async ({ nodes }) => (await Promise.all(nodes.map(mayLead))).every(Boolean);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { etcdProgram } from '../support/etcd-cluster.ts';
 import { makeSite } from '../support/join-network.ts';
-import { PREVIOUS } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
 
 const THREE = ['fs1=10.0.0.1', 'fs2=10.0.0.2', 'fs3=10.0.0.3'];
 const WITHOUT_MEMBER = ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2', 'fs3=10.0.0.3,ctdb-only'];
@@ -130,7 +130,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 
     assert.equal((await fs1.etcdctl('member list')).match(/, started/g).length, 3);
   });
 
-  for (const release of [undefined, PREVIOUS])
+  for (const release of [undefined, RELEASE_1_3])
     test(
       `orders bundles by the runs of init, although the clock ${release ? `of release ${release.version} ` : ''}was ahead`,
       { skip: release?.lacking },

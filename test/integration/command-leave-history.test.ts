@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
 import { makeSite } from '../support/join-network.ts';
-import { PREVIOUS } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
 
 const LEAVE = 'ctdb_etcd_lock leave';
 const WITHOUT_MEMBER = ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2'];
@@ -96,7 +96,7 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3
     assert.deepEqual(await filesOf(node), bare);
   });
 
-  for (const release of [undefined, PREVIOUS])
+  for (const release of [undefined, RELEASE_1_3, PREVIOUS])
     test(
       `gives back the keys and the drop-in of a site${release ? `, also after release ${release.version}` : ''}`,
       { skip: release?.lacking },
@@ -114,12 +114,12 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3
 
   test(
     'join replaces the units of release 1.3, and leave removes them',
-    { skip: PREVIOUS.lacking },
+    { skip: RELEASE_1_3.lacking },
     async () => {
       using node = await makeNode();
       const bare = await filesOf(node);
       await node.run(
-        `${await joinBy(PREVIOUS, node)}; sleep 1000 &>/dev/null & echo $! >/run/ctdb-etcd-handover.pid`,
+        `${await joinBy(RELEASE_1_3, node)}; sleep 1000 &>/dev/null & echo $! >/run/ctdb-etcd-handover.pid`,
       );
       await node.run(node.join);
       for (const [name, text] of Object.entries(DROP_IN_FILES))
@@ -130,10 +130,10 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3
     },
   );
 
-  test('keeps the units that a site has copied from release 1.3', { skip: PREVIOUS.lacking }, async () => {
+  test('keeps the units that a site has copied from release 1.3', { skip: RELEASE_1_3.lacking }, async () => {
     using node = await makeNode();
-    const join = await joinBy(PREVIOUS, node);
-    await node.run(`mkdir -p ${UNITS}; cp -r ${PREVIOUS.tree}/packaging/systemd/ctdb* ${UNITS}`);
+    const join = await joinBy(RELEASE_1_3, node);
+    await node.run(`mkdir -p ${UNITS}; cp -r ${RELEASE_1_3.tree}/packaging/systemd/ctdb* ${UNITS}`);
     const original = await filesOf(node);
     await node.run(`${join}; ${node.join}; ${LEAVE} --force`);
     assert.deepEqual(await filesOf(node), original);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { built, DEB } from '../package/built.ts';
-import { PREVIOUS } from '../support/previous-release.ts';
+import { RELEASE_1_3 } from '../support/previous-release.ts';
 import { Machine } from './machine.ts';
 
 const LIST = 'fs1=10.0.0.1 fs2=10.0.0.2 fs3=10.0.0.3';
@@ -19,9 +19,9 @@ function joinOn(node, options = '', program = 'ctdb_etcd_lock') {
   return node.run(`${program} join ${options} ${node.name}.bundle`);
 }
 
-describe('nodes of the previous release', { skip: PREVIOUS.lacking }, () => {
+describe('nodes of release 1.3', { skip: RELEASE_1_3.lacking }, () => {
   before(async () => {
-    const previous = await PREVIOUS.build();
+    const previous = await RELEASE_1_3.build();
     nodes = await Promise.all([1, 2, 3].map((i) => Machine.create('bookworm', `fs${i}`, `10.0.0.${i}`)));
     await onAll((node) => {
       node.receive(process.env.DEB ?? built(DEB));
