@@ -7,8 +7,8 @@ const { Script } = require('node:vm');
 for (const name of Object.keys(process.env)) if (name.startsWith('GRPC_')) delete process.env[name];
 
 // The runtime and its library libuv obey such variables before any program can forbid it. So the helper starts once more in
-// the same process, without them, which costs one start of the runtime. docs/operations.md names those that act before this
-// line. (NODE_CHANNEL_FD is gone from the environment by now, but the channel is open.)
+// the same process, without them, which costs one start of the runtime. docs/reference/security.md names those that act
+// before this line. (NODE_CHANNEL_FD is gone from the environment by now, but the channel is open.)
 const meantForNode = Object.keys(process.env).filter((name) => /^(NODE|UV)_/.test(name));
 if (meantForNode.length > 0 || process.connected !== undefined) {
   const env = { ...process.env };

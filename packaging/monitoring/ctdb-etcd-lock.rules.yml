@@ -1,5 +1,5 @@
 # Alerts on the metrics of "ctdb_etcd_lock status --openmetrics", for Prometheus. All nodes report the same lock,
-# so alerts about it aggregate by job. docs/operations.md explains the metrics.
+# so alerts about it aggregate by job. docs/reference/metrics.md explains the metrics.
 groups:
   - name: ctdb-etcd-lock
     rules:

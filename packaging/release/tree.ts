@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   cpSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -21,10 +22,7 @@ import { sampleConfig } from './sample-config.ts';
 import { billOfMaterials, components, licenceTexts } from './third-party.ts';
 
 /** What an administrator opens, laid out as in the checkout, so that links lead somewhere. */
-const DOCUMENTS = readdirSync(join(ROOT, 'docs'))
-  .filter((name) => !name.startsWith('benchmarks'))
-  .map((name) => `docs/${name}`)
-  .concat('README.md');
+const DOCUMENTS = globSync(['README.md', 'docs/*.md', 'docs/reference/*.md'], { cwd: ROOT });
 
 /** A document as the package has it: a link to a file that stays in the checkout becomes plain text. */
 function documentText(document: string): string {

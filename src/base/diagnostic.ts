@@ -1,6 +1,6 @@
 /** A fault or a fact. Its parts stay apart from where it is found to where it is printed. */
 export interface Diagnostic {
-  /** Its entry in docs/failure-guide.md. An identifier never changes; the words may. */
+  /** Its entry in docs/reference/messages.md. An identifier never changes; the words may. */
   readonly id: string;
   /** What was found: one line without a final period. */
   readonly message: string;

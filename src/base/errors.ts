@@ -34,7 +34,7 @@ export class SetupError extends DiagnosticError {
 }
 
 /**
- * What a failed call to one member means, and its entry in docs/failure-guide.md when the failure has none of its own.
+ * What a failed call to one member means, and its entry in docs/reference/messages.md when the failure has none of its own.
  *
  * - No answer, so ask again: `unavailable`, `timeout`, `noLeader`, `unproven` (the renewal proves nothing yet), `unknown`.
  * - This endpoint cannot be used, others may be: `tls`, `auth`, `permission`, `wrongCluster`, `notEtcd`, `proxy` (the

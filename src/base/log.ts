@@ -6,7 +6,7 @@ export type Verbosity = 0 | 1 | 2 | 3;
 
 /** One line that has not been logged yet. */
 export interface Notice {
-  /** The entry of the line in docs/failure-guide.md. The log puts it in brackets at the end of the line. */
+  /** The entry of the line in docs/reference/messages.md. The log puts it in brackets at the end of the line. */
   readonly id: string;
   readonly text: string;
 }
@@ -16,7 +16,7 @@ export type Text = string | (() => string);
 
 /**
  * One line on stderr per event. No call blocks or throws. The first argument of each is the identifier of the event's
- * entry in docs/failure-guide.md.
+ * entry in docs/reference/messages.md.
  */
 export interface Log {
   /** Something failed that the administrator must see. */

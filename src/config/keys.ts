@@ -23,7 +23,7 @@ export interface Key<T> {
   readonly excludes?: readonly string[];
   /** The key has a meaning only beside one of these. */
   readonly needs?: readonly string[];
-  /** The entry of the failure guide for a text that is refused; `conf-refused` without it. */
+  /** The entry in docs/reference/messages.md for a text that is refused; `conf-refused` without it. */
   readonly refusal?: (text: string) => string;
 }
 

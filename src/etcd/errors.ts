@@ -17,7 +17,7 @@ const PROTOCOL = 'check that protocol is what the member speaks, http or https';
 const REFUSED = 'the member requires a client certificate, or another one ($1)';
 
 /**
- * The words of a failure, what they mean for the lock, their entry in docs/failure-guide.md, and what the administrator
+ * The words of a failure, what they mean for the lock, their entry in docs/reference/messages.md, and what the administrator
  * is told: without a message, the words as they are. `$1` is what the first group has matched.
  */
 type Row = readonly [words: RegExp, EtcdErrorKind, id: string, message?: string | undefined, remedy?: string];

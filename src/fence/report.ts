@@ -12,7 +12,7 @@ export interface FenceReport {
   /** From a stop by the fence until a recovery has taken the node back. Not for `ctdb stop`, or a ban by others. */
   readonly fenced?:
     | {
-        /** An identifier in docs/failure-guide.md, such as `fence-no-etcd`. */
+        /** An identifier in docs/reference/messages.md, such as `fence-no-etcd`. */
         readonly cause: string;
         /** A clause, such as "its own ctdbd does not answer". */
         readonly reason: string;

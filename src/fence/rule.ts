@@ -1,12 +1,12 @@
 /**
  * The folder `fence` guarantees that before one node gives another up, one of the two has stopped serving files, under the
- * assumptions of docs/proofs.md. It cannot stop writes that are already inside the storage. This file is the rule: two
+ * assumptions of docs/design/proofs.md. It cannot stop writes that are already inside the storage. This file is the rule: two
  * nodes that have lost each other never both get a permission from it. test/fence checks that in a model.
  */
 import type { Facts } from './facts.ts';
 import { type Situation, situationOf } from './situation.ts';
 
-/** The identifiers in docs/failure-guide.md. */
+/** The identifiers in docs/reference/messages.md. */
 export type Cause =
   | 'fence-ctdbd'
   | 'fence-inactive'
@@ -20,7 +20,7 @@ export type Cause =
 /** `no-holder`: the node may serve, but if it is fenced, it must not come back at once by taking the lock. */
 export type Verdict = Cause | 'serve' | 'no-holder';
 
-/** The table of docs/safety.md, which gives the reasons. The first row that fits counts. */
+/** The table of docs/design/fence.md, which gives the reasons. The first row that fits counts. */
 export const RULE: readonly (readonly [Verdict, (situation: Situation) => boolean])[] = [
   ['fence-ctdbd', (s) => s.isCtdbdLost],
   ['fence-inactive', (s) => s.isNewlyInactive],

@@ -32,7 +32,7 @@ export type Renewal =
   | { readonly kind: 'keyLost'; readonly how: string };
 
 /**
- * One renewal on one member. It counts only when it is proven (docs/proofs.md): first a transaction through the raft
+ * One renewal on one member. It counts only when it is proven (docs/design/proofs.md): first a transaction through the raft
  * log reads the lock's key; after its answer, a keepalive is sent, which the same process must answer over the same
  * connection.
  *

@@ -14,7 +14,7 @@ import { waitFor } from '../support/wait.ts';
 const HELP = `Usage: [CTDB_HELPER=FILE] npm run bench -- [OPTIONS]
   --rounds N      elections with each helper (9)
   --hold SECONDS  how long the clusters rest side by side (120)
-  --publish       write docs/benchmarks.md
+  --publish       write docs/design/benchmarks.md
   CTDB_HELPER     another build of this helper
 `;
 const { values } = parseArgs({
@@ -31,7 +31,7 @@ if (values.help || !(Number.isInteger(rounds) && rounds > 0 && holdS > 0)) {
   process.exit(values.help ? 0 : 2);
 }
 
-const PAGE = new URL('../../docs/benchmarks.md', import.meta.url);
+const PAGE = new URL('../../docs/design/benchmarks.md', import.meta.url);
 
 // The garbage of a process's start is not its cost at rest.
 const SETTLE_MS = 10_000;
@@ -159,7 +159,7 @@ ${tableOf(figures, version)}
   always asks \`testparm\`.
 
 \`npm run bench -- --publish\` wrote this page on ${new Date().toISOString().slice(0, 10)}: ${cpus().length} × ${cpus()[0].model.trim()}, Linux ${release()}, load ${loadBefore.toFixed(1)} before.
-It needs root, and about five minutes. [Operations](operations.md#what-users-notice) has the pauses that clients see.
+It needs root, and about five minutes. [What users notice](../reference/pauses.md) has the pauses that clients see.
 `;
 process.stdout.write(page);
 if (values.publish) writeFileSync(PAGE, page);

@@ -114,7 +114,7 @@ void describe('whatever CTDB’s environment is', () => {
       assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
     });
 
-  // What the runtime does before the helper can start again without these variables; docs/operations.md names them.
+  // What the runtime does before the helper can start again without these variables; docs/reference/security.md names them.
   test('NODE_DEBUG_NATIVE=MKSNAPSHOT writes lines into the log, and the lock is taken', async () => {
     await using bench = await LockBench.make(cluster);
     const holder = await bench.hold({ env: { NODE_DEBUG_NATIVE: 'MKSNAPSHOT' } });

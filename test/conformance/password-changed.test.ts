@@ -15,7 +15,7 @@ import { waitFor } from '../support/wait.ts';
 
 const DIRECTORY = '/_locks/_ctdb/PASSWORD/';
 const TTL_MS = 9_000;
-// docs/proofs.md: a sixth of the lease is the margin, and a renewal is sent every 2 s.
+// docs/design/proofs.md: a sixth of the lease is the margin, and a renewal is sent every 2 s.
 const WINDOW_MS = TTL_MS - TTL_MS / 6;
 const REFRESH_MS = 2_000;
 

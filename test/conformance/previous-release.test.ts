@@ -140,7 +140,7 @@ function compareWith(release) {
     );
     const [old, present] = (await outputsOf(['status', '--openmetrics'], env)).map(seriesOf);
     assertNoneGone(old, present);
-    assertNoneGone(codeOf('docs/*.md', release.tree).match(/(?<=^\| `)ctdb_etcd_lock_\w+/gm), present);
+    assertNoneGone(codeOf('docs/**/*.md', release.tree).match(/(?<=^\| `)ctdb_etcd_lock_\w+/gm), present);
   });
 
   test('no command or option has gone', async () => {

@@ -125,7 +125,7 @@ if (values.help || !isKnown) {
   --kinds LIST   of ours, fcntl
   --trials N     of each row; 3
   --jobs N       so many clusters side by side; 3
-  --write        the table into docs/operations.md
+  --write        the table into docs/reference/pauses.md
 
 The run fails when our lock loses a record, lets a file be granted twice, or stops a node without need. Losses
 at the return from a pause are only reported.`);
@@ -213,7 +213,7 @@ async function work(stretch) {
         results.push({ name, kind, load: loadavg()[0], ...times });
         console.log(`${title()}: pause of ${times.pauseS.toFixed(1)} s; ${figures}`);
         for (const fault of faults) console.log(`  ${fault.kind.toUpperCase()}: ${fault.text}`);
-        // A machine that wakes serves until its fence has noticed ("What remains" in docs/safety.md).
+        // A machine that wakes serves until its fence has noticed ("What remains" in docs/limits.md).
         const isExcused = (fault) => ROWS[name].countsReturn && /granted twice|records lost/.test(fault.kind);
         if (kind === 'ours' && !faults.every(isExcused)) process.exitCode = 1;
       } catch (error) {

@@ -65,7 +65,7 @@ if (values.help) {
   --minutes N       repeats the events for so long instead
   --add             to the trials in dist/pauses.csv; with --trials 0, only writes the table from them
 
-The table in docs/operations.md is rewritten when the trials of this version cover all its rows.
+The table in docs/reference/pauses.md is rewritten when the trials of this version cover all its rows.
 The run fails on a lost record, and on an election that the event gives no cause for.`);
   process.exit(0);
 }

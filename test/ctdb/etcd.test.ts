@@ -69,7 +69,7 @@ void describe('CTDB 4.17 while etcd has its own troubles', () => {
     assert.ok(lost.atMs - fromMs < 8_000, `held on for ${lost.atMs - fromMs} ms`);
     await delay(SHORT ? 15_000 : 60_000);
     assert.deepEqual(judge.lines(/Took cluster lock/), []);
-    // docs/operations.md: what opens a database waits until a node leads again.
+    // docs/when-it-fails.md: what opens a database waits until a node leads again.
     const open = () =>
       leader.run('/usr/bin/ctdb', ['-T', '4', 'attach', 'outage.tdb'], 10_000).then(({ status }) => status);
     assert.notEqual(await open(), 0);

@@ -142,7 +142,7 @@ function nextEvent() {
 /** How long an event lasts: any time up to its own. */
 function drawSeconds(event) {
   const ownS = event.secondsOf?.(ctdb) ?? event.seconds;
-  // A machine that is paused until CTDB gives it up loses writes, whatever runs on it (docs/safety.md).
+  // A machine that is paused until CTDB gives it up loses writes, whatever runs on it (docs/limits.md).
   const mostS = event.name.includes('is paused') ? Math.min(ownS, keepaliveOf(ctdb.node(0)) / 2) : ownS;
   return random(1 + mostS * 10) / 10;
 }
@@ -174,7 +174,7 @@ while (Date.now() < endMs) {
     waits.push(...seen.map(({ pauseS }) => ({ pauseS, name: event.name })));
   } catch (error) {
     const text = `${event.name} at ${clock(deed.fromMs)}: ${error instanceof Error ? error.message : String(error)}`;
-    // What an administrator does when all clients wait (docs/operations.md).
+    // What an administrator does when all clients wait (docs/when-it-fails.md).
     if (deeds.slice(-2).some(({ name }) => name.includes('leader is paused')) && (await isCured()))
       console.log(`  ctdb recover ended this: ${text}`);
     else {

@@ -116,7 +116,7 @@ export const RANDOM_NODE_FAULTS = [
     name: 'the key is taken',
     weight: 2,
     // An administrator who takes the key from a holder that cannot be told hands the lock to a second one: that is stated
-    // in docs/safety.md, and no helper can help it. So this waits for a time in which nothing else can happen.
+    // in docs/design/rare-cases.md, and no helper can help it. So this waits for a time in which nothing else can happen.
     needs: () => [...MEMBERS, ...NODES, 'peers'],
     run: async ({ world, weather, random }) => {
       if (!weather.isCalm) return;

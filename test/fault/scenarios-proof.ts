@@ -1,4 +1,4 @@
-// What a renewal has to prove: each of these was two holders with a rule that looked at less (docs/proofs.md).
+// What a renewal has to prove: each of these was two holders with a rule that looked at less (docs/design/proofs.md).
 
 import { metricsOf, sumOf } from '../support/etcd-metrics.ts';
 import { monotonicMs } from '../support/mutex-parent.ts';

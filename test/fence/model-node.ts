@@ -231,7 +231,7 @@ export class ModelNode {
 
   #becomeInactive() {
     const { nowMs, releaseMs } = this.#world;
-    // An assumption of docs/proofs.md: no client gets a session and a file between a waking and its ban.
+    // An assumption of docs/design/proofs.md: no client gets a session and a file between a waking and its ban.
     const isWaking = nowMs - this.#workedAtMs > FREEZE_MS;
     if (this.generation !== undefined && !isWaking) this.#freezesAtMs = nowMs + FREEZE_MS;
     if (this.generation !== undefined) this.inactiveAtMs = nowMs;
@@ -259,7 +259,7 @@ export class ModelNode {
     if (this.isAlive) return;
     Object.assign(this, { isAlive: true, isOff: false, bootedAtMs: this.#world.nowMs });
     this.recoverd = new ModelRecoverd(this.#world, this);
-    // An assumption of docs/proofs.md: a node that answers has a fence, which passes notes on.
+    // An assumption of docs/design/proofs.md: a node that answers has a fence, which passes notes on.
     this.startFence(STEP_MS);
   }
 

@@ -8,7 +8,7 @@ const BROADCAST_MS = 1_000;
 // The shortest recovery, from the moment at which the leader has the lock.
 const RECOVERY_MS = 250;
 
-// An assumption of docs/proofs.md: no recovery thaws a node sooner than this after it has connected.
+// An assumption of docs/design/proofs.md: no recovery thaws a node sooner than this after it has connected.
 const JOIN_MS = 1_250;
 
 export class ModelRecoverd {
@@ -63,7 +63,7 @@ export class ModelRecoverd {
     if (this.holder !== undefined) [this.leader, this.#hasLostLock] = [node.pnn, false];
   }
 
-  /** An assumption of docs/proofs.md: a ctdbd that starts never had the connection that a silent node relies on. */
+  /** An assumption of docs/design/proofs.md: a ctdbd that starts never had the connection that a silent node relies on. */
   #isRash() {
     const { nowMs, deadMs, nodes } = this.#world;
     const node = this.#node;

@@ -11,7 +11,7 @@ const TICK_MS = 125;
 // CTDB dials a disconnected node once a second.
 const DIAL_MS = 1_000;
 
-// A connection that is back sooner may not be noticed ("What remains" in docs/safety.md).
+// A connection that is back sooner may not be noticed ("What remains" in docs/limits.md).
 const AWAY_MS = 375;
 
 export class Violation extends Error {}
@@ -32,7 +32,7 @@ export class Model {
   releaseMs = 0;
   tcpRetries = 15;
   controlTimeoutMs = 60_000;
-  /** Until then, both sides may serve: the windows of "What remains" in docs/safety.md. */
+  /** Until then, both sides may serve: the windows of "What remains" in docs/limits.md. */
   excusedUntilMs = 0;
   /** By pair of nodes, when the first last could grant files that the second had open. */
   #grantedAtMs;

@@ -8,7 +8,7 @@ import { Model } from './model.ts';
 // starts alone, and the start of smbd.
 const BACK_MS = 90_000;
 
-// "What remains" in docs/safety.md: for how long both sides can serve after a connection is back, a reset that lasts, and
+// "What remains" in docs/limits.md: for how long both sides can serve after a connection is back, a reset that lasts, and
 // the waking of a machine.
 const WINDOW_MS = { back: 750, reset: 6_000, waking: 1_500 };
 
@@ -430,7 +430,7 @@ const EVENTS = {
   'lose or regain the storage': (model, node) => (node.hasStorage = !node.hasStorage),
   'etcd fails': (model) => model.etcd.failUntil(model.nowMs + model.random.between(1_000, 12_000)),
   'hang or wake': (model, node) => {
-    // An assumption of docs/proofs.md: ctdbd answers once more after others have stopped or banned it.
+    // An assumption of docs/design/proofs.md: ctdbd answers once more after others have stopped or banned it.
     if (model.nowMs - node.inactiveAtMs <= STEP_MS && node.isStopped) model.run(STEP_MS);
     node.isHung = node.isAlive && !node.isHung;
   },

@@ -239,7 +239,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     assert.deepEqual([found?.verdict, found?.remedy], ['warning', `run chmod go-w ${file}`]);
   });
 
-  test('a full database is a problem, and the recipe of docs/etcd.md mends it', async () => {
+  test('a full database is a problem, and the recipe of docs/when-it-fails.md mends it', async () => {
     const node = await CheckedNode.make(ON(cluster));
     for (let count = 0, isFull = false; !isFull; count += 1)
       isFull = (await cluster.tryEtcdctl(['put', `/fill${count}`, 'x'.repeat(100_000)])).status !== 0;

@@ -217,7 +217,7 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
     assert.match(await say('check', '--plugin'), /^CTDB LOCK CRITICAL .*etcd is silent.*\[ctdb-fenced\]/);
   });
 
-  test('docs/operations.md lists every metric with its meaning, and no other', async () => {
+  test('docs/reference/metrics.md lists every metric with its meaning, and no other', async () => {
     await using bench = await LockBench.make(cluster, settings);
     await using ctdbd = await FakeCtdbd.start({});
     await writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
@@ -228,7 +228,7 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
     const told = new Map(
       [...stdout.matchAll(/^# HELP (\S+) (.*)$/gm)].map(([, name = '', help = '']) => [name, help]),
     );
-    const page = readFileSync(new URL('../../docs/operations.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../docs/reference/metrics.md', import.meta.url), 'utf8');
     const listed = new Map(
       [...page.matchAll(/^\| `(ctdb_etcd_lock_\w+)`[^|]*\| (.+?) +\|$/gm)].map(([, name = '', help = '']) => [
         name,

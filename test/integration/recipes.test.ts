@@ -1,4 +1,4 @@
-// The recipes for TLS and logins of docs/configuration.md, run as they stand there.
+// The recipes for TLS and logins of docs/existing-etcd.md, run as they stand there.
 import assert from 'node:assert/strict';
 import { chmod, copyFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';

@@ -1,8 +1,8 @@
 import { TWO_HOLDERS } from './properties.ts';
 
 /**
- * Faults that docs/proofs.md assumes not to happen: each, made to happen, has to give two holders, or the assumption would
- * not be needed.
+ * Faults that docs/design/proofs.md assumes not to happen: each, made to happen, has to give two holders, or the assumption
+ * would not be needed.
  */
 export const ASSUMPTION_MUTATIONS = [
   {

@@ -20,7 +20,7 @@ const SLACK_MS = 120;
 const ANSWER_LIMIT_MS = 4_000;
 const EXIT_LIMIT_MS = 2_000;
 
-// A helper notices that its parent is gone within this, and then has its exit's time (docs/proofs.md).
+// A helper notices that its parent is gone within this, and then has its exit's time (docs/design/proofs.md).
 const ORPHAN_LIMIT_MS = 1_000;
 
 // A take is three questions, of which one meets the members that do not answer; messages and commits can be late.

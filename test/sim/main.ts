@@ -7,7 +7,7 @@ import { runWorker } from './run-workers.ts';
 
 const USAGE = `Usage: npm run sim -- [--schedules N] [--minutes M] [--seed S] [--jobs J] [--replay SEED]
 
-Runs the shipped lock in simulated schedules and checks what must hold in each of them (docs/proofs.md).
+Runs the shipped lock in simulated schedules and checks what must hold in each of them (docs/design/proofs.md).
 
   --schedules N  how many (20000)
   --minutes M    stop after this time

@@ -1,6 +1,6 @@
 import { DESCRIBED_KEYS } from '../../packaging/release/key-texts.ts';
 
-/** The line before and the line after each generated table in docs/configuration.md. */
+/** The line before and the line after each generated table in docs/reference/configuration.md. */
 const BEGIN = (name) => `<!-- table of ${name}, written by test/support/write-options.ts -->`;
 const END = '<!-- end of table -->';
 

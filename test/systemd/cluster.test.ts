@@ -1,4 +1,4 @@
-// From bare nodes to a secured cluster, and through its life, by the commands of the README and of docs/life-cycle.md.
+// From bare nodes to a secured cluster, and through its life, by the commands of the README and of docs/jobs.md.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 // How long clients wait when systemd stops CTDB on the leader, or all its processes are killed there. It prints the rows for
-// docs/operations.md; TRIALS says how many of each.
+// docs/reference/pauses.md; TRIALS says how many of each.
 import assert from 'node:assert/strict';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

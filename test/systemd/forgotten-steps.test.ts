@@ -1,4 +1,4 @@
-// A job of docs/life-cycle.md is left half done. `check` names the missing step, and is content after it.
+// A job of docs/jobs.md is left half done. `check` names the missing step, and is content after it.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';

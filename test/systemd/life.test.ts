@@ -1,4 +1,4 @@
-// Nodes come and go, by the recipes of docs/life-cycle.md.
+// Nodes come and go, by the recipes of docs/jobs.md.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// From a lock file to etcd and back by the commands of docs/life-cycle.md, while a client writes. Then the package goes.
+// From a lock file to etcd and back by the commands of docs/change-lock.md, while a client writes. Then the package goes.
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

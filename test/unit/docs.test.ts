@@ -1,12 +1,12 @@
 // What the pages say of the program, and where their links lead.
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { defaultRefreshMs, longestRefreshMs, marginMsOf } from '../../src/config/timing.ts';
 import { WATCHDOG_GRACE_MS } from '../../src/lock/watchdog.ts';
-import { PAGES } from '../support/page-blocks.ts';
+import { anchorsIn, PAGES } from '../support/page-blocks.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const textOf = (path) => readFileSync(join(ROOT, path), 'utf8');
@@ -15,16 +15,11 @@ test('links lead somewhere', () => {
   const pages = [
     ...[...PAGES.keys()].map((name) => `docs/${name}`),
     'README.md',
+    'CHANGELOG.md',
     'CONTRIBUTING.md',
     'packaging/README.md',
   ];
-  const anchorsOf = (page) =>
-    [...textOf(page).matchAll(/^#+ (.+)$/gm)].map(([, title]) =>
-      title
-        .toLowerCase()
-        .replace(/[^\w\- ]/g, '')
-        .replaceAll(' ', '-'),
-    );
+  const anchorsOf = (page) => anchorsIn(textOf(page));
   const broken = pages.flatMap((page) =>
     [...textOf(page).matchAll(/\]\(([^)#:]*)(?:#([^)]+))?\)/g)]
       .filter(([, to, anchor]) => {
@@ -38,6 +33,17 @@ test('links lead somewhere', () => {
   assert.deepEqual(broken, []);
 });
 
+test('the pages that code, tests and packages name are there', () => {
+  const files = ['src/**/*.ts', 'test/**/*.{ts,sh}', 'packaging/**/*.{ts,cjs,mjs,in,yml}', 'CONTRIBUTING.md'];
+  const gone = globSync(files, { cwd: ROOT }).flatMap((file) =>
+    [...textOf(file).matchAll(/\bdocs\/([\w/\\-]+\.md)/g)]
+      // A manual page escapes its hyphens.
+      .filter(([, page]) => !PAGES.has(page.replaceAll('\\', '')))
+      .map(([path]) => `${file}: ${path}`),
+  );
+  assert.deepEqual(gone, []);
+});
+
 test('the files that CONTRIBUTING names are there', () => {
   const files = [...textOf('CONTRIBUTING.md').matchAll(/`((?:src|test|packaging)\/[^\s`]+)`/g)].map(
     ([, file]) => file,
@@ -49,8 +55,8 @@ test('the files that CONTRIBUTING names are there', () => {
   );
 });
 
-test('the table of times in configuration.md has the numbers of timing.ts', () => {
-  const [, table = ''] = /<!-- table of times.*\n([^]*?)<!-- end/.exec(PAGES.get('configuration.md')) ?? [];
+test('the table of times in tuning.md has the numbers of timing.ts', () => {
+  const [, table = ''] = /<!-- table of times.*\n([^]*?)<!-- end/.exec(PAGES.get('tuning.md')) ?? [];
   const rows = table
     .match(/^\| \d.*$/gm)
     .map((row) => [...row.matchAll(/([\d.]+) s/g)].map(([, s]) => s * 1000));
@@ -72,5 +78,5 @@ test('the table of times in configuration.md has the numbers of timing.ts', () =
 test('the diagram of a failover has the default times of the program', () => {
   const deadlineMs = 9_000 - marginMsOf(9_000);
   for (const ms of [deadlineMs, deadlineMs + WATCHDOG_GRACE_MS])
-    assert.ok(textOf('docs/failover.svg').includes(`${ms / 1_000} s`), `${ms} ms`);
+    assert.ok(textOf('docs/design/failover.svg').includes(`${ms / 1_000} s`), `${ms} ms`);
 });

@@ -65,7 +65,7 @@ export function findingLines(findings: readonly Finding[], out: Output): string 
 function findingLine(finding: Finding, endpointWidth: number, out: Output): string {
   const { verdict, area, id, endpoint, remedy } = finding;
   const subject = `${area.padEnd(AREA_WIDTH)}  ${endpoint && `${endpoint.padEnd(endpointWidth)}  `}`;
-  // A line with a remedy shows its identifier, under which the failure guide has an entry.
+  // A line with a remedy shows its identifier, under which docs/reference/messages.md has an entry.
   const tag = `[${id}]`;
   const text = printable(diagnosticText(finding)) + (remedy === undefined ? '' : ` ${tag}`);
   const columns = out.columns ?? Infinity;

@@ -7,8 +7,8 @@ import { printable } from '../../cli/output.ts';
 import { agrees } from './text.ts';
 
 /**
- * The metrics, without the prefix of their names. The names are an interface and do not change; docs/operations.md lists
- * them. A name ends in its unit; without one the value is a count, or 0 or 1.
+ * The metrics, without the prefix of their names. The names are an interface and do not change; docs/reference/metrics.md
+ * lists them. A name ends in its unit; without one the value is a count, or 0 or 1.
  */
 const HELP = {
   build_info: 'Program version and configured lock.',

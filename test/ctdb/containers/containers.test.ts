@@ -1,4 +1,4 @@
-// What docs/install.md says of containers, with podman and runc: two nodes of CTDB in containers on the network of this test.
+// What docs/containers.md says of containers, with podman and runc: two nodes of CTDB in containers on the network of this test.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { copyFile, writeFile } from 'node:fs/promises';
@@ -21,7 +21,7 @@ const [containerfile, exampleConf, command] = ['dockerfile', 'ini', 'sh'].map((k
   pageBlock(`${kind} container`),
 );
 
-void describe('CTDB in containers, as docs/install.md has it', () => {
+void describe('CTDB in containers, as docs/containers.md has it', () => {
   let folder;
   let etcd;
   const podman = (...args) => runChecked('podman', [...storage(), ...args], { limitMs: LIMIT_MS });

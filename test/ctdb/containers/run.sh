@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs two nodes of CTDB in containers, as docs/install.md has it. Needs a kernel and a cgroup that let podman work.
+# Runs two nodes of CTDB in containers, as docs/containers.md has it. Needs a kernel and a cgroup that let podman work.
 #
 # Usage: test/ctdb/containers/run.sh      (root)
 set -euo pipefail

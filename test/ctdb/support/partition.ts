@@ -91,7 +91,7 @@ const hangOf = (role) =>
     }),
   );
 
-// A machine that stands still until CTDB gives it up loses writes, whatever runs on it (docs/safety.md).
+// A machine that stands still until CTDB gives it up loses writes, whatever runs on it (docs/limits.md).
 const longestStunS = (ctdb) => keepaliveOf(ctdb.node(0)) - 2;
 
 const stunOf = (role) =>
@@ -100,7 +100,7 @@ const stunOf = (role) =>
     { hits: [role], moves: role === 'leader', secondsOf: longestStunS },
     (trial, { [role]: node, deaths }, lengthMs) => ({
       ...stunned(trial, node),
-      // A leader that keeps the lock is back at etcd before it is back at the nodes, and they stop (docs/safety.md).
+      // A leader that keeps the lock is back at etcd before it is back at the nodes, and they stop (docs/limits.md).
       mayStop: role === 'leader' ? trial.ctdb.nodes : [node],
       lasts: async () => {
         const death = { pnn: node.pnn, atMs: Date.now() };
@@ -134,7 +134,7 @@ export const ABSENCES = ROLES.flatMap((role) => [stunOf(role), ...commandsOf(rol
 /** No fault at all, so nobody may stop. */
 export const NOTHING = watched('nothing', { secondsOf: () => 60 }, () => ({ fault: () => undefined }));
 
-/** The faults that no fence can be ahead of (docs/safety.md). Each resolves to the `windowMs`, and the witnesses' `outcomes`. */
+/** The faults that no fence can be ahead of (docs/limits.md). Each resolves to the `windowMs`, and the witnesses' `outcomes`. */
 export const WINDOWS = Object.entries({
   'a cut by TCP resets': (trial, node) => ({ lost: [node], fault: () => trial.network.reset(node, 'nodes') }),
   'TCP resets for 0.7 s': briefResets,

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 
-const PAGE = new URL('../../../docs/operations.md', import.meta.url);
+const PAGE = new URL('../../../docs/reference/pauses.md', import.meta.url);
 
 /** Rewrites a block of the manual. */
 export function writeBlock(name, text) {

@@ -7,9 +7,9 @@ import { longestRefreshMs } from '../../../src/config/timing.ts';
 import { configOf } from '../../support/config-text.ts';
 import { withTables } from '../../support/options-table.ts';
 
-const DOCUMENT = readFileSync(new URL('../../../docs/configuration.md', import.meta.url), 'utf8');
+const DOCUMENT = readFileSync(new URL('../../../docs/reference/configuration.md', import.meta.url), 'utf8');
 
-test('the tables in docs/configuration.md are those of the code (node test/support/write-options.ts)', () =>
+test('the tables in docs/reference/configuration.md are those of the code (node test/support/write-options.ts)', () =>
   assert.equal(DOCUMENT, withTables(DOCUMENT)));
 
 test('the documents describe every key, and no other', () => {

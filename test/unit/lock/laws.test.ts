@@ -1,4 +1,4 @@
-/** The laws of safety, each by its name (docs/proofs.md), on a clock that is turned by hand. */
+/** The laws of safety, each by its name (docs/design/proofs.md), on a clock that is turned by hand. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { describe, it } from 'node:test';

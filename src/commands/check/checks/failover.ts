@@ -1,4 +1,4 @@
-/** How the timing of the lock and that of CTDB work together. See "Timing profiles" in docs/operations.md. */
+/** How the timing of the lock and that of CTDB work together. See "Timing profiles" in docs/tuning.md. */
 import { PROFILES } from '../../../ctdb/profiles.ts';
 import { DEFAULT_TUNABLES, nodeTimeoutOf, type Tunables } from '../../../ctdb/tool/tunables.ts';
 import type { Facts } from '../../../inspect/facts.ts';
