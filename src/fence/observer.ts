@@ -1,6 +1,7 @@
 /** Asks ctdbd, pings the other nodes, and makes the observation for the rule. */
 import type { Daemon, DaemonState, Standing } from '../ctdb/socket/control-port.ts';
 import { giveUpMs } from '../ctdb/give-up.ts';
+import type { TcpSettings } from '../ctdb/tcp-settings.ts';
 import type { Holder, Observation, Self } from './facts.ts';
 import { Leadership } from './leadership.ts';
 import { Link } from './link.ts';
@@ -26,7 +27,7 @@ export const isInactive = ({ isStopped, banS, isRecovered, hasEverRecovered }: D
 
 interface Tools {
   readonly daemon: Pick<Daemon, 'readState' | 'checkState' | 'ping'>;
-  readonly machine: Pick<Machine, 'tcpRetries'>;
+  readonly machine: Pick<Machine, 'tcpSettings'>;
   readonly now: () => number;
 }
 
@@ -36,7 +37,7 @@ export class Observer {
   #links = new Map<number, Link>();
   #state: DaemonState | undefined;
   #limits = ASSUMED_LIMITS;
-  #tcpRetries: number | undefined;
+  #tcp: TcpSettings | undefined;
   /** Since when the local ctdbd owes an answer. */
   #askedAtMs: number | undefined;
   #needsState = false;
@@ -141,12 +142,19 @@ export class Observer {
     this.leadership.onState(state);
     const isFirst = this.#state === undefined;
     [this.#links, this.#state] = [links, state];
-    // No limit matters while all nodes answer, so the kernel's is not read again and again.
-    if (isFirst || this.quietNodes(nowMs).length > 0) this.#tcpRetries = this.#tools.machine.tcpRetries();
+    // No limit matters while all nodes answer, so the kernel's are not read again and again.
+    if (isFirst || this.quietNodes(nowMs).length > 0) this.#readTcp();
     const { deadMs: keepaliveMs, controlTimeoutMs } = state;
     this.#limits = limitsOf(
-      Math.min(shortestMs, giveUpMs({ keepaliveMs, controlTimeoutMs, tcpRetries: this.#tcpRetries })),
+      Math.min(shortestMs, giveUpMs({ keepaliveMs, controlTimeoutMs, tcp: this.#tcp })),
     );
+  }
+
+  /** CTDB's connections keep the `tcp_rto_max_ms` with which they were made, so a later, higher one does not count. */
+  #readTcp(): void {
+    const tcp = this.#tools.machine.tcpSettings();
+    if (tcp === undefined) return;
+    this.#tcp = { ...tcp, rto_max_ms: Math.min(tcp.rto_max_ms, this.#tcp?.rto_max_ms ?? Infinity) };
   }
 
   /** ctdbd and all nodes answer, and have done so since the last stall of this fence. */

@@ -1,6 +1,8 @@
 /** Tells the administrator what the fence has done: in CTDB's log, and in the report that the commands read. */
 import type { Log } from '../base/log.ts';
 import type { DaemonState } from '../ctdb/socket/control-port.ts';
+import { sysctlCommand, tcpLimitsOf, type TcpSettings } from '../ctdb/tcp-settings.ts';
+import type { Machine } from './machine.ts';
 import type { FenceReport } from './report.ts';
 import { type Facts, isLost } from './facts.ts';
 import type { Cause } from './rule.ts';
@@ -8,6 +10,7 @@ import type { Limits } from './timing.ts';
 
 interface Tools {
   readonly log: Pick<Log, 'error' | 'notice'>;
+  readonly machine: Pick<Machine, 'tcpSettings'>;
   /** Changes these fields of the report. Never throws or blocks. */
   readonly report: (changes: FenceReport) => void;
 }
@@ -25,23 +28,34 @@ const BECAUSE: Record<Exclude<Cause, 'fence-inactive'>, string> = {
 // The command that ends a loop allows this many times the silence. If that is too little, the next one does so again.
 const LOOP_FACTOR = 5;
 
-function reasonOf(cause: keyof typeof BECAUSE, { peers, limits, outrankedBy }: Facts): string {
-  if (cause === 'fence-reset' && outrankedBy !== undefined)
-    return `it had lost node ${outrankedBy} for a while, and ${BECAUSE[cause]}`;
-  const lost = peers.filter((peer) => isLost(peer, limits)).map(({ pnn }) => pnn);
-  const nodes =
-    lost.length === 0 ? 'the other nodes' : `node${lost.length === 1 ? '' : 's'} ${lost.join(', ')}`;
-  return `it cannot reach ${nodes}, and ${BECAUSE[cause]}`;
+/** As the commands name a node for which `join` has recorded no name: `node 1 (10.0.0.2)`. */
+function nodeName(pnn: number, state: DaemonState | undefined): string {
+  const address = state?.nodes.find((node) => node.pnn === pnn)?.address;
+  return address === undefined ? `node ${pnn}` : `node ${pnn} (${address})`;
 }
 
-/** Each fence counts with the smallest limit of all nodes, so it is safe to raise them one by one. */
-function commandOf({ nodes, intervalMs, controlTimeoutMs }: DaemonState, { giveUpMs }: Limits): string {
+function reasonOf(cause: keyof typeof BECAUSE, facts: Facts, state: DaemonState | undefined): string {
+  const { peers, limits, outrankedBy } = facts;
+  if (cause === 'fence-reset' && outrankedBy !== undefined)
+    return `it had lost ${nodeName(outrankedBy, state)} for a while, and ${BECAUSE[cause]}`;
+  const lost = peers.filter((peer) => isLost(peer, limits)).map(({ pnn }) => nodeName(pnn, state));
+  return `it cannot reach ${lost.join(', ') || 'the other nodes'}, and ${BECAUSE[cause]}`;
+}
+
+/**
+ * Each fence counts with the smallest tunables of all nodes, so it is safe to raise them one by one. It knows only its own
+ * kernel, so the kernels of all nodes come first.
+ */
+function commandOf(state: DaemonState, { giveUpMs }: Limits, tcp: TcpSettings | undefined): string {
+  const { nodes, deadMs, intervalMs, controlTimeoutMs } = state;
   const wantedMs = LOOP_FACTOR * giveUpMs;
-  const settings = [`KeepaliveLimit ${Math.ceil(wantedMs / intervalMs)}`];
+  const settings = [`KeepaliveLimit ${Math.ceil(Math.max(wantedMs, deadMs) / intervalMs)}`];
   if (controlTimeoutMs > 0 && controlTimeoutMs < wantedMs)
     settings.unshift(`ControlTimeout ${Math.ceil(wantedMs / 1_000)}`);
   const calls = settings.map((setting) => `ctdb -n $n setvar ${setting};`).join(' ');
-  return `for n in ${nodes.map(({ pnn }) => pnn).join(' ')}; do ${calls} done`;
+  const loop = `for n in ${nodes.map(({ pnn }) => pnn).join(' ')}; do ${calls} done`;
+  const short = tcp === undefined ? [] : tcpLimitsOf(tcp).filter(({ ms }) => ms < wantedMs);
+  return short.length === 0 ? loop : `onnode all ${sysctlCommand(short, wantedMs)} && ${loop}`;
 }
 
 export class Reporter {
@@ -74,7 +88,7 @@ export class Reporter {
     }
     if (this.#reported === 'fenced') return;
     this.#reported = 'fenced';
-    const reason = reasonOf(cause, facts);
+    const reason = reasonOf(cause, facts, state);
     log.error(cause, `Fencing this node, which stops serving files: ${reason}; it comes back by itself`);
     report({ fenced: { cause, reason, since: new Date().toISOString() } });
     if (state === undefined)
@@ -94,7 +108,7 @@ export class Reporter {
   onInterruption(state: DaemonState | undefined, limits: Limits): void {
     if (state?.isRecovering !== true || !state.isRecovered || this.#aborted.has(state.generation)) return;
     if (this.#aborted.add(state.generation).size < 2) return;
-    const command = commandOf(state, limits);
+    const command = commandOf(state, limits, this.#tools.machine.tcpSettings());
     this.#tools.log.error(
       'fence-recovery-loop',
       `The fence has aborted this recovery ${this.#aborted.size} times: large databases or a slow disk keep a node silent for longer than ${limits.patienceMs / 1_000} s; to let it finish, run: ${command}`,

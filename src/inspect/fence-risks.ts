@@ -1,6 +1,6 @@
 /** What on this node can make the fence act too often, or do harm. */
 import type { RunCommand } from '../base/command.ts';
-import { readTcpRetries } from '../ctdb/give-up.ts';
+import { readTcpSettings } from '../ctdb/tcp-settings.ts';
 import { findLargestDatabase, readLastRecoveryMs } from '../ctdb/tool/recovery.ts';
 import { unlessGone } from '../process/process-table.ts';
 import { inspectShares } from './shares.ts';
@@ -17,6 +17,6 @@ export async function inspectFenceRisks(run: RunCommand) {
     shares,
     largestDatabase,
     lastRecoveryMs,
-    tcpRetries: unlessGone(readTcpRetries, 'EACCES', 'EPERM'),
+    tcp: unlessGone(readTcpSettings, 'EACCES', 'EPERM'),
   };
 }

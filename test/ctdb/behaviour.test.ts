@@ -26,7 +26,7 @@ const openFiles = (pid) =>
 const TOOK = /^Took cluster lock/;
 
 const CUT_OFF = [
-  /cannot reach nodes \d, \d.*\[fence-no-etcd\]/,
+  /cannot reach node \d \(\S+\), node \d \(\S+\).*\[fence-no-etcd\]/,
   /High RECLOCK latency/,
   /Unable to take cluster lock - (timeout|unknown error)/,
 ];

@@ -4,6 +4,7 @@
  */
 import { SILENT_LOG } from '../../src/base/log.ts';
 import { giveUpMs } from '../../src/ctdb/give-up.ts';
+import { DEFAULT_TCP } from '../../src/ctdb/tcp-settings.ts';
 import { Fence } from '../../src/fence/loop.ts';
 import { RenewalDetector } from '../../src/fence/lock-watch.ts';
 import { BAN_S, STEP_MS } from '../../src/fence/timing.ts';
@@ -138,7 +139,7 @@ export class ModelNode {
       endSessions: (isForced) => this.sessions.end(isForced),
       suspendSessions: () => this.sessions.suspend(),
       removeAddresses: (addresses) => addresses.length > 0 && (this.#addressesGoAtMs = 0),
-      tcpRetries: () => world.tcpRetries,
+      tcpSettings: () => ({ ...DEFAULT_TCP, ...world.tcp }),
       helpers: () => (this.recoverd.holder === undefined ? [] : [Number(this.recoverd.holder.lock.key)]),
       endHelper: () => this.recoverd.endHolder(),
     };

@@ -1,5 +1,4 @@
 /** A cluster in memory, with the shipped fence on each node. It checks the invariant after each tick. */
-import { tcpTimeoutMs } from '../../src/ctdb/give-up.ts';
 import { PROFILES } from '../../src/ctdb/profiles.ts';
 import { Random } from '../sim/random.ts';
 import { ModelEtcd } from './model-etcd.ts';
@@ -30,7 +29,9 @@ export class Model {
   isNameless = false;
   /** For how long a ban takes to release the addresses. */
   releaseMs = 0;
-  tcpRetries = 15;
+  /** The kernel's settings that are not the default, and the silence after which it ends a connection with them. */
+  tcp = {};
+  tcpTimeoutMs = 924_600;
   controlTimeoutMs = 60_000;
   /** Until then, both sides may serve: the windows of "What remains" in docs/limits.md. */
   excusedUntilMs = 0;
@@ -163,10 +164,7 @@ export class Model {
     const pair = node.pnn * this.size + other.pnn;
     const flows = network.flows(node.pnn, other.pnn, nowMs) && network.flows(other.pnn, node.pnn, nowMs);
     if (flows && other.isWorking) this.#reachedAtMs[pair] = nowMs;
-    else if (
-      !(flows && other.isHung) &&
-      nowMs - this.#silentSinceMs(node, other) >= tcpTimeoutMs(this.tcpRetries)
-    )
+    else if (!(flows && other.isHung) && nowMs - this.#silentSinceMs(node, other) >= this.tcpTimeoutMs)
       node.setConnected(other.pnn, false);
   }
 

@@ -17,6 +17,7 @@ const [rule, situation, facts, observer, link, stop, loop, timing, lockWatch, le
 
 const [resets, stepDown, leadership] = ['resets', 'step-down', 'leadership'].map(inFile);
 const inSource = (path, ...rest) => ({ ...rule(...rest), file: `src/${path}.ts` });
+const tcp = (...rest) => inSource('ctdb/tcp-settings', ...rest);
 
 const LOST = "link !== 'answering' || silentMs >= patienceMs";
 const LEADS = "isGivenUp && leader !== undefined && sideOf(leader) !== 'unreachable'";
@@ -156,7 +157,9 @@ export const MUTATIONS = [
     'return 0;',
   ),
   inSource('ctdb/give-up', 'ControlTimeout does not count', 'controlTimeoutMs || Infinity', 'Infinity'),
-  observer('tcp_retries2 does not count', 'tcpRetries: this.#tcpRetries', 'tcpRetries: undefined'),
+  tcp('tcp_retries2 does not count', 'retransmissionMs(tcp.retries2,', 'retransmissionMs(15,'),
+  tcp('tcp_rto_max_ms does not count', '(tcp.retries2, tcp.rto_max_ms)', '(tcp.retries2, 120_000)'),
+  tcp("the kernel's keepalive does not count", '(tcp.keepalive_time + probesS) * 1_000', 'Infinity'),
   observer('the limits of other nodes do not count', 'Math.min(shortestMs, link.giveUpMs)', 'Infinity'),
   rule('an unhealthy holder keeps the lock', '(s) => s.stepsDown', '() => false'),
   stepDown('an unhealthy holder waits for ever', 'OFFER_MS = 20_000', 'OFFER_MS = 300_000'),

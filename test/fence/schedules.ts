@@ -363,7 +363,13 @@ const DEPARTURES = {
     },
   },
   'a node is cut off, and another limit undercuts the keepalive': {
-    site: (random) => random.pick([{ tcpRetries: 5 }, { controlTimeoutMs: 15_000 }]),
+    site: (random) =>
+      random.pick([
+        { tcp: { retries2: 5 }, tcpTimeoutMs: 12_600 },
+        { tcp: { rto_max_ms: 1_000 }, tcpTimeoutMs: 14_400 },
+        { tcp: { keepalive_time: 5, keepalive_intvl: 1, keepalive_probes: 5 }, tcpTimeoutMs: 10_000 },
+        { controlTimeoutMs: 15_000 },
+      ]),
     play: (model, node) => {
       node.reachesEtcd = false;
       isolate(model, node);

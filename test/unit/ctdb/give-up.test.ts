@@ -1,22 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { giveUpMs, tcpTimeoutMs } from '../../../src/ctdb/give-up.ts';
+import { giveUpMs } from '../../../src/ctdb/give-up.ts';
+import { DEFAULT_TCP } from '../../../src/ctdb/tcp-settings.ts';
 
-test("the kernel's limit doubles up to 9 retries, and is the documented 924.6 s for its default", () => {
-  assert.deepEqual([3, 5, 9, 15].map(tcpTimeoutMs), [3_000, 12_600, 204_600, 924_600]);
-});
-
-test('the smallest limit counts, and neither a ControlTimeout of 0 nor an unknown tcp_retries2 is one', () => {
-  const defaults = { keepaliveMs: 25_000, controlTimeoutMs: 60_000, tcpRetries: 15 };
+test('the smallest limit counts, and neither a ControlTimeout of 0 nor an unknown kernel is one', () => {
+  const defaults = { keepaliveMs: 25_000, controlTimeoutMs: 60_000, tcp: DEFAULT_TCP };
   const changes = [
     {},
     { controlTimeoutMs: 15_000 },
-    { tcpRetries: 5 },
+    { tcp: { ...DEFAULT_TCP, retries2: 5 } },
+    { tcp: { ...DEFAULT_TCP, keepalive_time: 5, keepalive_intvl: 2, keepalive_probes: 3 } },
     { controlTimeoutMs: 0 },
-    { tcpRetries: undefined },
+    { tcp: undefined },
   ];
   assert.deepEqual(
     changes.map((change) => giveUpMs({ ...defaults, ...change })),
-    [25_000, 15_000, 12_600, 25_000, 25_000],
+    [25_000, 15_000, 12_600, 11_000, 25_000, 25_000],
   );
 });

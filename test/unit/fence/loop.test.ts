@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
+import { DEFAULT_TCP } from '../../../src/ctdb/tcp-settings.ts';
 import { Fence } from '../../../src/fence/loop.ts';
 import { STEP_MS } from '../../../src/fence/timing.ts';
 import { addressOf, stateOf } from '../../fence/doubles.ts';
@@ -14,9 +15,20 @@ const without = (lost) =>
 /**
  * Runs a fence, and returns what it has done as `[millisecond, action]`, and what it has reported.
  * @param stateAt the changes to ctdbd's state at a time; undefined while ctdbd hangs
+ * @param tcp the changes to the kernel's settings
+ * @param onRead called with the time of each reading of the whole state
  * @param at called before each step
  */
-function run({ ms, stateAt, at = () => undefined, isEnabled = true, isLockFree = false, helpers = [] }) {
+function run({
+  ms,
+  stateAt,
+  at = () => undefined,
+  isEnabled = true,
+  isLockFree = false,
+  helpers = [],
+  tcp = {},
+  onRead,
+}) {
   let nowMs = 0;
   let onView, told;
   const [actions, reports, owed, reads] = [[], [], [], []];
@@ -28,7 +40,7 @@ function run({ ms, stateAt, at = () => undefined, isEnabled = true, isLockFree =
     log: { error: logged, notice: logged, detail: ignore },
     report: (changes) => reports.push(changes),
     daemon: {
-      readState: (on) => owed.push((state) => on((told = state))),
+      readState: (on) => (onRead?.(nowMs), owed.push((state) => on((told = state)))),
       checkState: (on) => owed.push((state) => on(!isDeepStrictEqual(state, told))),
       ping: (_, on) => owed.push(() => on(Infinity)),
       ban: note('ban'),
@@ -44,7 +56,7 @@ function run({ ms, stateAt, at = () => undefined, isEnabled = true, isLockFree =
       endSessions: note('kill'),
       helpers: () => helpers,
       endHelper: ignore,
-      tcpRetries: () => 15,
+      tcpSettings: () => ({ ...DEFAULT_TCP, ...tcp }),
     },
     watchLock: (on) => ((onView = on), () => (onView = undefined)),
     readIsEnabled: (on) => reads.push(on),
@@ -168,6 +180,37 @@ test('the command also raises ControlTimeout where that would undercut the new k
     ({ recoveryLoop }) => recoveryLoop,
   ).recoveryLoop;
   assert.match(command, /setvar ControlTimeout 30;.* setvar KeepaliveLimit 30;/);
+});
+
+test('the command raises the limits of the kernel first, and lowers no keepalive', () => {
+  const stateAt = (atMs) => {
+    const changes = slowRecoveries(INACTIVE)(atMs);
+    return changes && { ...changes, deadMs: 40_000 };
+  };
+  const tcp = { retries2: 5, keepalive_time: 2, keepalive_intvl: 1, keepalive_probes: 4 };
+  const { reports } = run({ ms: 20_000, stateAt, tcp });
+  assert.match(
+    reports.find(({ recoveryLoop }) => recoveryLoop).recoveryLoop.command,
+    /^onnode all sysctl -w net.ipv4.tcp_retries2=7 net.ipv4.tcp_keepalive_time=26 && .* KeepaliveLimit 40;/,
+  );
+});
+
+test('a stop names the lost node by number and address', () => {
+  const { reports } = run({ ms: 10_000, stateAt: (atMs) => (atMs < 1_000 ? {} : { nodes: without(2) }) });
+  assert.match(reports.find(({ fenced }) => fenced).fenced.reason, /node 2 \(10.0.0.3\)/);
+});
+
+test('after a node is retired, ctdbd is asked as seldom as before its loss', () => {
+  const askedAtMs = [];
+  const nodesAt = (atMs) => without(atMs < 10_000 ? undefined : 2).slice(0, atMs < 11_000 ? 3 : 2);
+  run({
+    ms: 30_000,
+    at: leads(0, Infinity),
+    stateAt: (atMs) => ({ nodes: nodesAt(atMs) }),
+    onRead: (atMs) => askedAtMs.push(atMs),
+  });
+  const countFrom = (fromMs) => askedAtMs.filter((atMs) => atMs >= fromMs && atMs < fromMs + 8_000).length;
+  assert.deepEqual([countFrom(1_000), countFrom(20_000)], [4, 4]);
 });
 
 test('the election is called once, when the leader is lost and the lock is free', () => {

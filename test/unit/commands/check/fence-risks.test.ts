@@ -4,6 +4,7 @@ import { diagnosticText } from '../../../../src/base/diagnostic.ts';
 import { runChecks } from '../../../../src/commands/check/checklist.ts';
 import { needsAction } from '../../../../src/commands/check/finding.ts';
 import { pluginResult } from '../../../../src/commands/check/plugin.ts';
+import { DEFAULT_TCP } from '../../../../src/ctdb/tcp-settings.ts';
 import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
 import { healthyFacts } from '../../../support/facts.ts';
 
@@ -14,10 +15,16 @@ function factsOf({ config, tunables, risks, report, ctdb }) {
   // Then the advice on the holder's lease and on the leader timeout stays out of it.
   facts.view.contenders = [];
   facts.ctdb.conf.leaderTimeoutS = undefined;
-  return { ...facts, fenceReport: report, fenceRisks: { tcpRetries: 15, shares: { caching: [] }, ...risks } };
+  return {
+    ...facts,
+    fenceReport: report,
+    fenceRisks: { tcp: DEFAULT_TCP, shares: { caching: [] }, ...risks },
+  };
 }
 
 const FAST = { KeepaliveInterval: 1, KeepaliveLimit: 6 };
+const tcp = (changes) => ({ tcp: { ...DEFAULT_TCP, ...changes } });
+const SHORT_PROBES = { keepalive_time: 5, keepalive_intvl: 1, keepalive_probes: 5 };
 const database = (megabytes) => ({ largestDatabase: { name: 'locking.tdb', bytes: megabytes * 1e6 } });
 const LOOP = { recoveryLoop: { at: 'noon', giveUpMs: 6_000, command: 'the command' } };
 const CEPH = { shares: { caching: [{ share: 'data', cephConf: '/c.conf' }] } };
@@ -27,10 +34,23 @@ const FENCED = { fenced: { cause: 'fence-ctdbd', reason: 'it hangs', since: 'noo
 
 for (const [changes, ids, text = /^/] of [
   [{}, ''],
-  [{ risks: { tcpRetries: 5 } }, 'ctdb-undercut', /12\.6 s.* to 6 or more/],
-  [{ risks: { tcpRetries: 6 } }, ''],
-  [{ risks: { tcpRetries: 5 }, tunables: FAST }, ''],
-  [{ risks: { tcpRetries: undefined } }, 'fence-unknown'],
+  [
+    { risks: tcp({ retries2: 5 }) },
+    'ctdb-undercut',
+    /with net.ipv4.tcp_retries2 = 5 .*12\.6 s.*tcp_retries2=6$/,
+  ],
+  [
+    { risks: tcp({ rto_max_ms: 1_000 }) },
+    'ctdb-undercut',
+    /tcp_rto_max_ms = 1000.*14\.4 s.*tcp_retries2=26$/,
+  ],
+  [{ risks: tcp({ rto_max_ms: 1_000, retries2: 26 }) }, ''],
+  [{ risks: tcp(SHORT_PROBES) }, 'ctdb-undercut', /tcp_keepalive_time = 5.* 10 s.*tcp_keepalive_time=20$/],
+  [{ risks: tcp({ ...SHORT_PROBES, keepalive_time: 20 }) }, ''],
+  [{ risks: tcp({ ...SHORT_PROBES, retries2: 5 }) }, 'ctdb-undercut ctdb-undercut'],
+  [{ risks: tcp({ retries2: 6 }) }, ''],
+  [{ risks: tcp({ retries2: 5 }), tunables: FAST }, ''],
+  [{ risks: { tcp: undefined } }, 'fence-unknown'],
   [{ tunables: { ControlTimeout: 24 } }, 'ctdb-undercut'],
   [{ tunables: { ControlTimeout: 25 } }, ''],
   [{ tunables: { ControlTimeout: 0 } }, ''],
@@ -43,7 +63,7 @@ for (const [changes, ids, text = /^/] of [
     /raise KeepaliveLimit and ControlTimeout on/,
   ],
   [
-    { config: SLOW, tunables: { KeepaliveLimit: 10 }, risks: { tcpRetries: 6 } },
+    { config: SLOW, tunables: { KeepaliveLimit: 10 }, risks: tcp({ retries2: 6 }) },
     'fence-slow-refresh ctdb-undercut',
     /raise net.ipv4.tcp_retries2 on/,
   ],
