@@ -75,6 +75,14 @@ export async function checkControlContract(bed) {
   await bed.setTunable('KeepaliveLimit', 7);
   await until('the keepalive has changed', ({ deadMs }) => deadMs === 35_000);
 
+  // The answers to three pings bring all limits of a node, and the smallest one counts.
+  await bed.setTunable('ControlTimeout', 30);
+  await until('ControlTimeout has changed', ({ controlTimeoutMs }) => controlTimeoutMs === 30_000);
+  const limits = [];
+  for (let nth = 0; nth < 3; nth += 1) client.ping(0, (giveUpMs) => limits.push(giveUpMs));
+  await until('node 0 has answered', () => limits.length === 3);
+  assert.equal(limits[2], 30_000);
+
   await bed.turnLeaderRoleOff();
   await until('the leader role is off', ({ mayLead }) => !mayLead);
   client.turnLeaderRoleOn();

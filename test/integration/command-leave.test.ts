@@ -97,6 +97,15 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.deepEqual(await stateOf(node), site);
   });
 
+  test('keeps the nodes file of join once the nodes share it', async () => {
+    using node = await makeSandbox('10.0.0.1');
+    await node.run(`${await init(node, WITHOUT_MEMBER)}
+      mkdir /run/shared; mv /etc/ctdb/nodes /run/shared; ln -s /run/shared/nodes /etc/ctdb`);
+    const nodes = await node.run('cat /etc/ctdb/nodes');
+    assert.match((await node.try(`${LEAVE} --force`)).stderr, /\[leave-ctdb\]/);
+    assert.equal(await node.run('test ! -e /etc/ctdb-etcd; cat /etc/ctdb/nodes'), nodes);
+  });
+
   for (const [release, what, setUp, list, isJoinedAgain] of [
     [RELEASE_1_2, 'a bare node', 'true', 'fs1=10.0.0.1', false],
     [RELEASE_1_2, 'a site', SITE, WITHOUT_MEMBER, false],
