@@ -3,13 +3,21 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { SHORT } from './support/bed.ts';
 import { eventNamed } from './support/events.ts';
-import { TABLE_EVENTS } from './support/pauses-table.ts';
 import { Scene } from './support/scene.ts';
 
 // What CTDB needs until it elects, plus what a busy machine adds.
 const LONGEST_PAUSE_S = 40;
 
-const FAILOVERS = [
+const EVENTS = [
+  'member dies',
+  'etcd is silent',
+  'etcd dies',
+  'etcd is upgraded',
+  'helper gets SIGKILL',
+  'leader dies',
+  'leader is paused',
+  'other dies',
+  'leader dies while etcd is silent',
   'leader loses ctdbd',
   'leader is stopped',
   'leader is shut down',
@@ -28,9 +36,7 @@ void describe('clients of smbd', () => {
     await scene[Symbol.asyncDispose]();
   });
 
-  const events = SHORT
-    ? ['etcd is silent', 'helper gets SIGKILL', 'leader dies']
-    : [...TABLE_EVENTS, ...FAILOVERS];
+  const events = SHORT ? ['etcd is silent', 'helper gets SIGKILL', 'leader dies'] : EVENTS;
   for (const event of events.map(eventNamed)) {
     void it(`find every record that was acknowledged, once and whole: ${event.name}`, async () => {
       const { seen } = await scene.play(event);

@@ -3,7 +3,7 @@
 # touched, and several of these can run side by side.
 #
 # Usage: test/ctdb/run.sh test [--short] [--jobs N] [FILE…]
-#        test/ctdb/run.sh bench|soak|cost [ARGUMENTS]
+#        test/ctdb/run.sh compare|soak|cost [ARGUMENTS]
 #   --short   fewer repetitions
 #   --jobs N  so many files at a time, each in namespaces of its own; 1 unless said otherwise, because the tests measure
 #             time, and three nodes with their etcd keep two cores busy at moments
@@ -31,7 +31,7 @@ run_file() {
   return "$status"
 }
 
-what=${1:?test, bench, soak or cost}
+what=${1:?test, compare, soak or cost}
 shift
 
 case $what in
@@ -52,12 +52,22 @@ case $what in
     export -f apart run_file
     printf '%s\n' "$@" | awk '!seen[$0]++' | xargs -d '\n' -n 1 -P "$jobs" bash -c 'run_file "$1"' bash
     ;;
-  bench | soak | cost)
+  compare)
+    # Each root has the keys for the next release, and the clients run in bookworm's.
+    case " $* " in
+      *[\ =]trixie\ *) roots=(bookworm trixie{,-smbd}) ;;
+      *[\ =]forky\ *) roots=(bookworm trixie forky{,-smbd}) ;;
+      *) roots=(bookworm) ;;
+    esac
+    test/ctdb/setup.sh ${CTDB_SETUP_ARGS-${CTDB_HELPER:+--no-build}} "${roots[@]}"
+    apart node test/ctdb/compare.ts "$@"
+    ;;
+  soak | cost)
     test/ctdb/setup.sh ${CTDB_SETUP_ARGS-} bookworm
     apart node "test/ctdb/$what.ts" "$@"
     ;;
   *)
-    echo "Unknown: $what; want test, bench, soak or cost" >&2
+    echo "Unknown: $what; want test, compare, soak or cost" >&2
     exit 2
     ;;
 esac

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { spawnTied } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
+import { sendSignal } from './node.ts';
 
 const PROGRAM = fileURLToPath(new URL('./smb-client.py', import.meta.url));
 
@@ -45,7 +47,7 @@ export class Clients {
       const child = spawnTied('nsenter', machine.entry('/usr/bin/python3', args), {
         stdio: ['ignore', 'pipe', 'pipe'],
       });
-      const client = { ...plan, records: [], errors: [], complaint: '' };
+      const client = { ...plan, records: [], errors: [], complaint: '', ended: once(child, 'close') };
       let rest = '';
       child.stdout.setEncoding('utf8').on('data', (text) => {
         const lines = (rest + text).split('\n');
@@ -60,6 +62,11 @@ export class Clients {
     const all = new Clients(ctdb, clients);
     await all.calm();
     return all;
+  }
+
+  async stop() {
+    for (const { pid } of this.#ctdb.clientMachine.processes()) sendSignal(pid, 'SIGKILL');
+    await Promise.all(this.#clients.map(({ ended }) => ended));
   }
 
   /** Resolves when each address is on a node of its own and each client writes: to the addresses by node. */
@@ -111,7 +118,9 @@ export class Clients {
   compare() {
     // The clients go on while the files are read, so these can hold more than was acknowledged before.
     const acknowledged = this.#clients.map(({ records }) => records.map(({ record }) => record));
-    for (const [index, { name, file }] of this.#clients.entries()) {
+    for (const [index, { name, file, complaint }] of this.#clients.entries()) {
+      // A client ends when it reads back another record than it wrote.
+      assert.equal(complaint, '', `${name}: ${complaint.split('\n').slice(-2).join(' ')}`);
       const lines = readFileSync(join(this.#ctdb.shared, 'data', file), 'latin1')
         .split('\n')
         .slice(1, -1);

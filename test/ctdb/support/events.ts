@@ -1,6 +1,5 @@
-import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { copyFile, readFile } from 'node:fs/promises';
+import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ETCD_RELEASES } from '../../support/etcd-programs.ts';
@@ -8,14 +7,14 @@ import { waitFor } from '../../support/wait.ts';
 import { HELPER, LOCK_DIRECTORY } from './cluster.ts';
 import { sendSignal } from './node.ts';
 
-// Everything that the benchmark, the soak test and the tests let happen to a cluster. `run` gets the scene and how long it shall
+// Everything that the soak test and the tests let happen to a cluster. `run` gets the scene and how long it shall
 // last; it resolves when what it did is undone, as far as an administrator would do that. The scene notes in `deaths` since when a
 // node cannot lead, where the node itself cannot log it, and in `gone` the nodes that the others go on without.
 
 const wait = (seconds) => delay(seconds * 1_000);
 
 /** Starts CTDB again once the last of it has ended. */
-async function startAgain(node) {
+export async function startAgain(node) {
   const isGone = () => node.processes().length === 0;
   await waitFor('nothing of CTDB is left on the node', isGone, { withinMs: 90_000, everyMs: 100 });
   await node.startCtdb();
@@ -230,23 +229,6 @@ export const EVENTS = [
   ...['leader', 'other'].flatMap((role) => Object.keys(NODE_EVENTS).map((name) => nodeEvent(role, name))),
 ];
 
-/** Unlike a node whose processes die, it resets no connection. It comes back without public addresses. */
-const POWER_LOSS = {
-  seconds: 15,
-  begin: async (node, scene) => {
-    await node.cable.cut();
-    NODE_EVENTS.dies.begin(node, scene);
-  },
-  end: async (node, { ctdb }) => {
-    // The others have to finish moving addresses before the node is back.
-    await wait(3);
-    for (const address of ctdb.publicAddresses ?? [])
-      await node.run('ip', ['address', 'del', `${address}/16`, 'dev', 'eth0']);
-    await node.cable.mend();
-    await startAgain(node);
-  },
-};
-
 /** The raft leader is silent during `action`, as after a power loss, and then starts anew. */
 async function withoutRaftLeader(etcd, action) {
   const member = etcd.member(await etcd.leaderIndex());
@@ -258,72 +240,9 @@ async function withoutRaftLeader(etcd, action) {
   }
 }
 
-/**
- * The node's network is gone for a moment. Meanwhile a client of the third node keeps trying to write to a file that is open
- * exclusively on this one. It gets the file if CTDB gives the node up, and the first client then overwrites its records.
- */
-async function networkFault(node, { ctdb, bed, third }, seconds) {
-  const homes = await bed.clients.homes();
-  const file = `keep${ctdb.publicAddresses.indexOf(homes.get(node.pnn))}`;
-  const client = ['python3', '/etc/ctdb/smb-client.py', homes.get(third.pnn), 'data', 'rival0', file, 'open'];
-  // TCP's backoff can double the silence.
-  const lastsS = 2 * seconds + 8;
-  const rival = ctdb.clientMachine.run('timeout', [String(lastsS), ...client], (lastsS + 20) * 1_000);
-  await wait(3);
-  await node.cable.cut();
-  await wait(seconds);
-  await node.cable.mend();
-  const { stdout, stderr } = await rival;
-  assert.doesNotMatch(stderr, /Traceback/);
-  await wait(2);
-  const written = await readFile(join(ctdb.shared, 'data', file), 'latin1');
-  const lost = (stdout.match(/rival0 [^"]+/g) ?? []).filter((record) => !written.includes(record));
-  assert.equal(lost.length, 0, `${lost.length} acknowledged records of a second writer of ${file} are lost`);
-}
-
-async function handOver(node, ...args) {
-  const fromMs = performance.now();
-  const { status, stdout, stderr } = await node.run(HELPER, ['handover', ...args], 30_000);
-  assert.equal(status, 0, stdout + stderr);
-  console.log(`  handover took ${((performance.now() - fromMs) / 1_000).toFixed(1)} s`);
-}
-
-const hasOurHelper = (node) => node.plan.binary !== undefined;
-
-/** The events by which the timing profiles are compared. The soak test does not draw them. */
-const PROFILE_EVENTS = [
-  {
-    name: 'lead is moved',
-    seconds: 0,
-    moves: true,
-    run: async ({ ctdb, leader, other }) => {
-      if (hasOurHelper(other)) return handOver(other);
-      await leader.ctdb('setleaderrole', 'off');
-      await ctdb.allOk(ctdb.others(leader));
-      await leader.ctdb('setleaderrole', 'on');
-    },
-  },
-  nodeEvent('leader', 'is stopped by systemd', {
-    ...NODE_EVENTS['is shut down'],
-    begin: async (node) => {
-      if (hasOurHelper(node)) await handOver(node, '--before-stop');
-      await node.ctdb('shutdown');
-    },
-  }),
-  nodeEvent('leader', 'loses power', POWER_LOSS),
-  {
-    ...nodeEvent('leader', 'loses power with the raft leader', POWER_LOSS),
-    etcd: true,
-    run: (scene, seconds) =>
-      withoutRaftLeader(scene.etcd, () => eventNamed('leader loses power').run(scene, seconds)),
-  },
+/** Only tests ask for these. The soak test does not draw them. */
+const TEST_EVENTS = [
   nodeEvent('leader', 'hangs', { ...NODE_EVENTS['has ctdbd frozen'], seconds: 55 }),
-  ...['leader', 'other'].map((role) => ({
-    name: `${role} has a network fault`,
-    seconds: 2,
-    hits: [role],
-    run: (scene, seconds) => networkFault(scene[role], scene, seconds),
-  })),
   {
     name: 'raft leader dies',
     seconds: 8,
@@ -356,7 +275,7 @@ export const together = (first, second) => ({
 
 /** The event of that name; `… while …` names two at once. */
 export function eventNamed(name) {
-  const all = [...EVENTS, ...PROFILE_EVENTS];
+  const all = [...EVENTS, ...TEST_EVENTS];
   const found = name.split(AND).map((part) => all.find((one) => one.name === part));
   if (found.includes(undefined))
     throw new Error(`No event is called ${name}: ${all.map((one) => one.name).join(', ')}`);

@@ -10,6 +10,7 @@ Usage: smb-client.py ADDRESS SHARE NAME FILE open|keep
 Prints one JSON object a line: {"atMs", "record"} for each acknowledged record, {"atMs", "error"} for each error.
 """
 
+import itertools
 import json
 import os
 import sys
@@ -74,7 +75,7 @@ while True:
     text = f'{name} {number:08} '
     text += os.urandom(LENGTH).hex()[: LENGTH - len(text) - 1]
     record = f'{text}\n'.encode()
-    while True:
+    for attempt in itertools.count():
         try:
             connection = connection or connect()
             is_there, place = False, end
@@ -101,6 +102,8 @@ while True:
             if connection:
                 connection.settimeout(1)  # for the library's farewell, which nobody may hear
             connection = file = None
-            time.sleep(PAUSE_S)
+            # The first new connection comes at once, as from Windows, and can meet a node that is just being stopped.
+            if attempt > 0:
+                time.sleep(PAUSE_S)
     tell(record=text)
     time.sleep(PAUSE_S)

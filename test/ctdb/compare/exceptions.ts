@@ -1,0 +1,29 @@
+/**
+ * Where the design accepts to be worse than a lock file. `name` is the anchor of a case of "The price" or "What remains" in
+ * docs/limits.md. An exception covers one `condition` of judgment.ts, in the rows that it `fits`, up
+ * to an amount of `most`.
+ */
+const lasts = ({ lengthS }, fromMs, toMs = Infinity) => fromMs <= lengthS * 1_000 && lengthS * 1_000 < toMs;
+
+export const EXCEPTIONS = [
+  {
+    name: 'paused-machine',
+    condition: 'loss',
+    most: 1.5,
+    fits: (row) => row.fault === 'stall' && lasts(row, row.limits.lastMomentMs),
+  },
+  {
+    name: 'no-releaseip',
+    condition: 'events',
+    most: 2,
+    fits: (row) => row.fault === 'hang' && lasts(row, row.limits.patienceMs),
+  },
+  // etcd hears from the leader again while TCP's backoff still keeps it from the two other nodes, which then stop.
+  ...Object.entries({ cut: 'short-cut', stall: 'leader-reset' }).map(([fault, name]) => ({
+    name,
+    condition: 'stop',
+    most: 2,
+    fits: (row) =>
+      row.name.startsWith(`fast leader ${fault}`) && lasts(row, row.limits.releaseMs, row.limits.patienceMs),
+  })),
+];

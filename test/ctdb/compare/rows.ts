@@ -1,0 +1,52 @@
+/** What is compared: each fault, with the node that it hits, the timing profile, and its length if it ends by itself. */
+import { PROFILES } from '../../../src/ctdb/profiles.ts';
+import { limitsOf, QUIET_MS } from '../../../src/fence/timing.ts';
+
+/** These last until the other nodes have taken over. */
+const LASTING = ['stop', 'ban', 'shutdown', 'kill', 'power'];
+
+const SELF_ENDING = ['cut', 'stall', 'hang'];
+
+const ROLES = { default: ['leader'], fast: ['leader', 'follower'] };
+
+/** Lengths, in seconds, at which a release was worse than a lock file. */
+const KNOWN_LENGTHS = { default: { cut: [14], stall: [14], hang: [24, 50] }, fast: {} };
+
+/** The holder calls the election after these faults of the leader, so clients wait at most this share of a lock file's pause. */
+const RATIOS = { default: { shutdown: 0.35, kill: 0.35 }, fast: {} };
+
+function limitsOfProfile(profile) {
+  const { KeepaliveInterval, KeepaliveLimit } = PROFILES[profile].tunables;
+  return limitsOf(KeepaliveInterval * KeepaliveLimit * 1_000);
+}
+
+/** A length in seconds before, between and after the moments of the fence's timeline: a known one, or else the middle. */
+export function lengthsOf({ releaseMs, patienceMs, lastMomentMs, giveUpMs }, known = []) {
+  // The middle of the last span is twice the time to the give-up, when the others have long recovered.
+  const moments = [0, QUIET_MS, releaseMs, patienceMs, lastMomentMs, giveUpMs, 3 * giveUpMs];
+  return moments.slice(1).flatMap((toMs, index) => {
+    const fromMs = moments[index];
+    const within = known.filter((lengthS) => fromMs <= lengthS * 1_000 && lengthS * 1_000 < toMs);
+    return within.length > 0 ? within : Math.round((fromMs + toMs) / 200) / 10;
+  });
+}
+
+function rowOf(profile, role, fault, more) {
+  const name = [profile, role, fault, more.lengthS ?? []].flat().join(' ');
+  return { name, profile, role, fault, limits: limitsOfProfile(profile), locks: ['ours', 'fcntl'], ...more };
+}
+
+/** Each is `{ name, profile, role, fault, limits, locks, lengthS?, ratio? }`. */
+export const ROWS = [
+  rowOf('default', 'leader', 'handover', { locks: ['ours'] }),
+  ...Object.entries(ROLES).flatMap(([profile, roles]) =>
+    roles.flatMap((role) => [
+      ...LASTING.map((fault) => rowOf(profile, role, fault, { ratio: RATIOS[profile][fault] })),
+      ...SELF_ENDING.flatMap((fault) =>
+        lengthsOf(limitsOfProfile(profile), KNOWN_LENGTHS[profile][fault]).map((lengthS) =>
+          rowOf(profile, role, fault, { lengthS }),
+        ),
+      ),
+    ]),
+  ),
+];

@@ -1,0 +1,128 @@
+// How `npm run compare:ctdb` chooses its rows and judges them.
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { missedEvents } from '../../ctdb/compare/address-events.ts';
+import { judge } from '../../ctdb/compare/judgment.ts';
+import { ROWS } from '../../ctdb/compare/rows.ts';
+
+const rowNamed = (wanted) => ROWS.find(({ name }) => name === wanted) ?? assert.fail(`no row ${wanted}`);
+
+const LISTS = ['losses', 'hangs', 'panics', 'missedEvents', 'stops', 'longBans', 'errors'];
+
+/** A trial is its pause, or the fields in which nothing went well. */
+const resultsOf = (lock, trials) =>
+  trials.map((trial) => ({
+    lock,
+    pauseS: 10,
+    overlapS: 0,
+    ...Object.fromEntries(LISTS.map((list) => [list, []])),
+    ...(typeof trial === 'number' ? { pauseS: trial } : trial),
+  }));
+
+/** The verdict and the broken conditions; for an open row, the number of trials that it needs. */
+function verdictOf(ours, file, { row = 'default leader stall 14', exceptions = [] } = {}) {
+  const results = [...resultsOf('ours', ours), ...resultsOf('fcntl', file)];
+  const { verdict, findings, trials } = judge(rowNamed(row), results, exceptions);
+  if (verdict === 'open') return `open ${trials}`;
+  return [verdict, ...findings.map(({ condition, exception }) => exception ?? condition)].join(' ');
+}
+
+void describe('the comparison with a lock file', () => {
+  void it('ends each fault before, between and after the moments of the fence', () => {
+    const groups = Map.groupBy(
+      ROWS.filter(({ lengthS }) => lengthS !== undefined),
+      ({ profile, role, fault }) => `${profile} ${role} ${fault}`,
+    );
+    assert.equal(groups.size, 9);
+    for (const [name, rows] of groups) {
+      const { releaseMs, patienceMs, lastMomentMs, giveUpMs } = rows[0].limits;
+      const passed = ({ lengthS }) =>
+        [releaseMs, patienceMs, lastMomentMs, giveUpMs].filter((ms) => ms <= lengthS * 1_000).length;
+      assert.deepEqual([...new Set(rows.map(passed))], [0, 1, 2, 3, 4], name);
+    }
+    for (const known of ['stall 14', 'cut 14', 'hang 24', 'hang 50']) rowNamed(`default leader ${known}`);
+  });
+
+  void it('passes no row without a trial with each lock', () => {
+    assert.equal(verdictOf([], []), 'open 1');
+    assert.equal(verdictOf([10], []), 'open 1');
+    assert.equal(verdictOf([], [10]), 'open 1');
+  });
+
+  void it('fails a row with a trial that could not be measured, with either lock', () => {
+    assert.equal(verdictOf([10, { failure: 'no cluster' }], [10]), 'failed not measured');
+    assert.equal(verdictOf([10], [{ failure: 'no cluster' }]), 'failed not measured');
+  });
+
+  void it('passes a pause that is 5 s longer, and repeats a longer one', () => {
+    assert.equal(verdictOf([15], [10]), 'passed');
+    assert.equal(verdictOf([15.1], [10]), 'open 3');
+  });
+
+  void it('goes by the medians of all repeats', () => {
+    assert.equal(verdictOf([20, 10], [10, 14]), 'open 3');
+    assert.equal(verdictOf([20, 10, 11], [10, 10]), 'open 3');
+    assert.equal(verdictOf([20, 10, 11], [10, 10, 10]), 'passed');
+    assert.equal(verdictOf([77, 76, 78], [28, 27, 30]), 'failed pause');
+  });
+
+  void it('repeats up to seven times while some pair is within the bound', () => {
+    assert.equal(verdictOf([20, 20, 11], [10, 10, 10]), 'open 5');
+    assert.equal(verdictOf([20, 20, 11, 20, 11], Array(5).fill(10)), 'open 7');
+    assert.equal(verdictOf([20, 20, 11, 20, 11, 20, 11], Array(7).fill(10)), 'failed pause');
+  });
+
+  void it('wants 0.35 of the pause after a shutdown or a kill of the leader', () => {
+    for (const row of ['default leader shutdown', 'default leader kill']) {
+      assert.equal(verdictOf([2], [6], { row }), 'open 3');
+      assert.equal(verdictOf([2, 2, 3], [6, 6, 6], { row }), 'passed');
+      assert.equal(verdictOf([2.2, 2.2, 3], [6, 6, 6], { row }), 'failed ratio');
+    }
+  });
+
+  void it('compares a handover with no pause at all', () => {
+    const row = 'default leader handover';
+    assert.equal(verdictOf([0.3], [], { row }), 'passed');
+    assert.equal(verdictOf([6, 6, 6], [], { row }), 'failed pause');
+  });
+
+  const conditions = {
+    losses: 'loss',
+    hangs: 'hang',
+    panics: 'panic',
+    stops: 'stop',
+    longBans: 'ban',
+    errors: 'error',
+  };
+  for (const [list, condition] of Object.entries(conditions))
+    void it(`fails on ${list} in a single trial with our lock, whatever the lock file does`, () => {
+      const bad = { [list]: ['one'] };
+      assert.equal(verdictOf([10, bad, 10], [bad, 10, 10]), `failed ${condition}`);
+      assert.equal(verdictOf([10], [bad]), 'passed');
+    });
+
+  void it('fails on an event that only the lock file gets', () => {
+    const missed = { missedEvents: ['releaseip A'] };
+    assert.equal(verdictOf([missed], [10]), 'failed events');
+    assert.equal(verdictOf([missed], [missed]), 'passed');
+  });
+
+  void it('excuses only the condition, the rows and the amount of an exception', () => {
+    const exceptions = [
+      { name: 'window', condition: 'loss', most: 1.5, fits: ({ fault }) => fault === 'stall' },
+    ];
+    const loss = (overlapS) => ({ losses: ['3 records'], overlapS });
+    assert.equal(verdictOf([loss(1.5)], [10], { exceptions }), 'passed window');
+    assert.equal(verdictOf([loss(1.6)], [10], { exceptions }), 'failed loss');
+    assert.equal(verdictOf([loss(1)], [10], { exceptions, row: 'default leader cut 14' }), 'failed loss');
+    assert.equal(verdictOf([{ ...loss(1), panics: ['one'] }], [10], { exceptions }), 'failed window panic');
+  });
+
+  void it('misses an event for each address that came or went without one', () => {
+    assert.deepEqual(missedEvents(['A'], '', ['A']), []);
+    assert.deepEqual(missedEvents(['A'], 'releaseip A\ntakeip B\n', ['B']), []);
+    assert.deepEqual(missedEvents(['A', 'B'], 'releaseip A\n', []), ['releaseip B']);
+    assert.deepEqual(missedEvents(['A'], 'takeip A\n', ['A']), ['releaseip A']);
+    assert.deepEqual(missedEvents([], '', ['A']), ['takeip A']);
+  });
+});
