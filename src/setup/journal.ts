@@ -8,7 +8,7 @@ import { SetupError } from '../base/errors.ts';
 import { EDITED_FILES, type EditedFile } from './ctdb-files.ts';
 import { makeDirectory, onPath, writeAtomically } from './files.ts';
 import { FILES } from './layout.ts';
-import { readIfPresent } from './plan.ts';
+import { backupsOf, readIfPresent } from './plan.ts';
 import { linesSetting, valueIn, withSettings } from './settings.ts';
 
 interface Change {
@@ -38,6 +38,8 @@ export interface Journal {
   readonly wholeFiles: Record<string, WholeFile>;
   /** The text of the nodes file, if all of it is from `join`. */
   nodes?: string;
+  /** The backups that were there before the first `join`. They are the site's, whatever is in them. */
+  readonly earlierBackups: readonly string[];
   /** What a run that did not finish had to say, and the next one cannot find out any more. */
   unfinished?: { readonly warnings: readonly Diagnostic[]; readonly next: readonly string[] } | undefined;
 }
@@ -49,10 +51,16 @@ export const emptyJournal = (clusterId: string): Journal => ({
   clusterId,
   files: {},
   wholeFiles: {},
+  earlierBackups: [],
 });
 
-/** Release 1.3 recorded no whole files. */
-type StoredJournal = Omit<Journal, 'wholeFiles'> & Partial<Journal>;
+/** The backups of a file that `join` may have made, the newest first. */
+export async function laterBackupsOf({ earlierBackups }: Journal, path: string): Promise<string[]> {
+  return (await backupsOf(path)).filter((backup) => !earlierBackups.includes(backup));
+}
+
+/** Release 1.3 recorded no whole files, and 1.4 no earlier backups. */
+type StoredJournal = Omit<Journal, 'wholeFiles' | 'earlierBackups'> & Partial<Journal>;
 
 export async function readJournal(): Promise<StoredJournal | undefined> {
   const bytes = await readIfPresent(FILES.journal);

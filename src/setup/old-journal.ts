@@ -1,8 +1,8 @@
 /**
- * The `join` of release 1.2 kept no journal, and that of 1.3 none of whole files. What they wrote follows from the cluster
- * and from the texts, and what was there from their backups.
+ * The `join` of release 1.2 kept no journal, that of 1.3 none of whole files, and that of 1.4 none of the site's backups.
+ * What they wrote follows from the cluster and from the texts, and what was there from their backups and the files' times.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { clusterIdText } from '../base/ids.ts';
 import type { Cluster } from '../bundle/cluster.ts';
@@ -19,7 +19,7 @@ import {
   LEGACY_TUNABLES,
   nodesTextOf,
 } from './ctdb-files.ts';
-import { edit, emptyJournal, type Journal, readJournal } from './journal.ts';
+import { edit, emptyJournal, type Journal, laterBackupsOf, readJournal } from './journal.ts';
 import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, HEADER, SYSTEMD_DIRECTORY } from './layout.ts';
 import { backupsOf, readIfPresent } from './plan.ts';
 import { linesSetting } from './settings.ts';
@@ -93,19 +93,41 @@ interface Version {
   readonly atMs: number;
 }
 
-/** The backups of a file and the file itself, the oldest first. */
-async function versionsOf(path: string): Promise<Version[]> {
+/** These backups of a file and the file itself, the oldest first. */
+async function versionsOf(path: string, backups: readonly string[]): Promise<Version[]> {
   const versions = [];
-  for (const one of isMasked(path) ? [] : [path, ...(await backupsOf(path))].reverse()) {
+  for (const one of isMasked(path) ? [] : [path, ...backups].reverse()) {
     const content = await readIfPresent(one);
     if (content !== undefined) versions.push({ content, atMs: await writtenAtMs(one) });
   }
   return versions;
 }
 
+/** When the first `join` has written the first of its files. Infinity on a node that has not joined. */
+async function findJoinedAtMs(): Promise<number> {
+  const read = async (path: string): Promise<Version[]> => versionsOf(path, await backupsOf(path));
+  const scripts = (await read(FILES.etcdctl)).filter(({ content }) => content.includes(HEADER));
+  if (scripts.length === 0) return Infinity;
+  const keys = [...(await read(FILES.ca)), ...(await read(FILES.client))];
+  const ours = [...keys.filter(({ content }) => isCredential(content)), ...scripts];
+  return Math.min(...ours.map(({ atMs }) => atMs));
+}
+
+/** A backup has the mtime of the file that it was. Its ctime tells when it became a backup. */
+async function findEarlierBackups(env: Environment): Promise<string[]> {
+  const joinedAtMs = await findJoinedAtMs();
+  const paths = [
+    ...['nodes', ...Object.keys(EDITED_FILES)].map((name) => ctdbFile(env, name)),
+    ...Object.values(FILES),
+    ...[ADDRESS_DROP_IN, ...Object.keys(DROP_IN_FILES)].map((name) => `${SYSTEMD_DIRECTORY}/${name}`),
+  ];
+  const backups = (await Promise.all(paths.map(backupsOf))).flat();
+  return backups.filter((backup) => lstatSync(backup).ctimeMs < joinedAtMs);
+}
+
 async function inferWholeFiles(journal: Journal): Promise<void> {
   const infer = async (path: string, isOurs: (version: Version) => boolean): Promise<void> => {
-    const versions = await versionsOf(path);
+    const versions = await versionsOf(path, await laterBackupsOf(journal, path));
     const before = versions[versions.findIndex(isOurs) - 1]?.content;
     for (const { content } of versions.filter(isOurs)) noteWholeFile(journal, path, before, content);
   };
@@ -118,7 +140,7 @@ async function inferWholeFiles(journal: Journal): Promise<void> {
     await infer(path, ({ content }) => isCredential(content));
   if (journal.files.etcd === undefined) return;
   // A site can have copied the same texts from the package, but before the first file that `join` writes.
-  const joinedAtMs = (await versionsOf(FILES.ca)).find(({ content }) => isCredential(content))?.atMs ?? 0;
+  const joinedAtMs = await findJoinedAtMs();
   const current: string[] = Object.values(DROP_IN_FILES).map(digestOf);
   for (const [path, digest] of HANDOVER_FILES)
     await infer(
@@ -135,10 +157,11 @@ export const readInstalled = async (): Promise<Cluster | undefined> =>
 /** The journal of this node, whichever release has joined it. Its cluster ID is empty if no `join` has recorded one. */
 export async function findJournal(env: Environment): Promise<Journal> {
   const stored = await readJournal();
-  if (stored?.wholeFiles !== undefined) return { ...stored, wholeFiles: stored.wholeFiles };
+  const earlierBackups = stored?.earlierBackups ?? (await findEarlierBackups(env));
+  if (stored?.wholeFiles !== undefined) return { ...stored, wholeFiles: stored.wholeFiles, earlierBackups };
   const installed = stored === undefined ? await readInstalled() : undefined;
   const lines = stored ?? (installed === undefined ? emptyJournal('') : await inferLines(installed, env));
-  const journal = { ...lines, wholeFiles: {} };
+  const journal = { ...lines, wholeFiles: {}, earlierBackups };
   await inferWholeFiles(journal);
   return journal;
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
 import { makeSite } from '../support/join-network.ts';
-import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_3, RELEASE_1_4 } from '../support/previous-release.ts';
 
 const LEAVE = 'ctdb_etcd_lock leave';
 const WITHOUT_MEMBER = ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2'];
@@ -111,6 +111,37 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3
         assert.deepEqual(await filesOf(node), original);
       },
     );
+
+  for (const release of [undefined, RELEASE_1_3, RELEASE_1_4]) {
+    const after = release ? `, after release ${release.version}` : '';
+    const options = { skip: release?.lacking };
+
+    test(`keeps the backups that the site has made, and removes those of join${after}`, options, async () => {
+      using site = await makeSite();
+      await site.init(...WITHOUT_MEMBER);
+      const node = await site.addLoneNode();
+      const join = release ? await joinBy(release, node) : node.join;
+      // The first two could be from join, by their text.
+      await node.run(`mkdir /etc/ctdb-etcd; cd /etc/ctdb; printf '10.0.0.1\\n10.0.0.2\\n' >nodes.~1~
+        echo '[cluster]' >ctdb.conf.~1~; echo own >/etc/ctdb-etcd/ca.pem.~1~`);
+      const later = 'echo 10.0.0.9 >/etc/ctdb/nodes.~9~';
+      await node.run(later);
+      const original = await filesOf(node);
+      await node.run(`rm /etc/ctdb/nodes.~9~; ${join}`);
+      await site.init(...WITHOUT_MEMBER, 'fs3=10.0.0.3,ctdb-only');
+      await node.run(`${join}; test -e /etc/ctdb/nodes.~2~; ${later}; ${LEAVE} --force`);
+      assert.deepEqual(await filesOf(node), original);
+    });
+
+    test(`keeps a ca.pem to which the site has added its own CA${after}`, options, async () => {
+      using node = await makeNode();
+      await node.run(`${release ? await joinBy(release, node) : node.join}; cd /etc/ctdb-etcd
+        openssl req -x509 -newkey ed25519 -nodes -keyout /dev/null -subj /CN=site >>ca.pem`);
+      const both = await node.run('cat /etc/ctdb-etcd/ca.pem');
+      await node.run(`${LEAVE} --force`);
+      assert.equal(await node.run('cat /etc/ctdb-etcd/*'), both);
+    });
+  }
 
   test(
     'join replaces the units of release 1.3, and leave removes them',

@@ -56,12 +56,15 @@ export const RELEASE_1_2 = new Release('1.2.0', 'd30c17b5285ec398dad9317414ebe43
 /** The last release with a unit for the handover, a member that runs as root, and bundles that are ordered by the clock. */
 export const RELEASE_1_3 = new Release('1.3.0', '293ad038262360715674ea95f88b6465640eff2f');
 
+/** The last release whose journal does not list the site's backups, and whose fence does not report that it is blind. */
+export const RELEASE_1_4 = new Release('1.4.0', '43fa6b1f92a429262770f6b2fd162af1b26ca719');
+
 /** The releases that this one has to share a lock with, oldest first. */
 export const RELEASES = [
   new Release('1.1.0', 'b9708192793047c67bdba1890585b347d020d059'),
   RELEASE_1_2,
   RELEASE_1_3,
-  new Release('1.4.0', '43fa6b1f92a429262770f6b2fd162af1b26ca719'),
+  RELEASE_1_4,
 ];
 
 /** The latest of them. */

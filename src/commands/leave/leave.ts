@@ -10,10 +10,10 @@ import type { Args } from '../../cli/table.ts';
 import { parseLockString } from '../../ctdb/files/lock-string.ts';
 import { readRunningLock } from '../../setup/ask-ctdb.ts';
 import { removeFile } from '../../setup/files.ts';
-import { type Journal, saveJournal } from '../../setup/journal.ts';
+import { type Journal, laterBackupsOf, saveJournal } from '../../setup/journal.ts';
 import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
 import { findJournal } from '../../setup/old-journal.ts';
-import { backupsOf, Plan } from '../../setup/plan.ts';
+import { Plan } from '../../setup/plan.ts';
 import { requireRootAndSystemd } from '../../setup/systemd.ts';
 import { planOldHandoverUnit, planTakingBack } from '../../setup/whole-files.ts';
 import { confirm } from '../confirm.ts';
@@ -67,7 +67,8 @@ async function refuseRunningCtdb({ clusterId, files }: Journal, run: RunCommand)
 async function makePlan(journal: Journal, takesShared: boolean, context: CommandContext): Promise<Plan> {
   const plan = new Plan(context.run);
   // First, so that a `join` after an interruption sets everything again.
-  for (const path of [...(await backupsOf(FILES.installed)), FILES.installed]) await plan.addRemoval(path);
+  for (const path of [...(await laterBackupsOf(journal, FILES.installed)), FILES.installed])
+    await plan.addRemoval(path);
   await planCtdbFiles(plan, journal, takesShared, context);
   if (FILES.settings in journal.wholeFiles) await planMember(plan, context);
   for (const path of Object.keys(journal.wholeFiles))
