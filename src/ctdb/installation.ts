@@ -25,12 +25,22 @@ interface Daemon {
 const TIMEOUT_MS = 3_000;
 const LARGEST_ENVIRONMENT_BYTES = 262_144;
 
-// Prints the directory of CTDB's internal programs, and that of ctdb.conf, for the first `ctdb` in PATH.
+// Prints the directory of CTDB's internal programs, and the answer of its ctdb-path, for the first `ctdb` in PATH.
 const LOCATE = `tool=$(command -v ctdb) && tool=$(readlink -f "$tool") || exit 1
 prefix=\${tool%/*/*}
 for program in "$(command -v ctdb-path)" "$prefix"/lib*/ctdb/ctdb-path "$prefix"/lib/*/ctdb/ctdb-path; do
-  [ -x "$program" ] && echo "\${program%/*}" && exec "$program" etcdir
+  [ -x "$program" ] && echo "\${program%/*}" && exec "$program" "$@"
 done`;
+
+/** Asks for a path that is compiled into CTDB, such as `etcdir`. Both are undefined if CTDB has no ctdb-path, or that fails. */
+export async function askCtdbPath(
+  run: RunCommand,
+  ...question: readonly string[]
+): Promise<{ readonly programs: string | undefined; readonly answer: string | undefined }> {
+  const outcome = await run('sh', ['-c', LOCATE, 'sh', ...question], TIMEOUT_MS);
+  const [programs, answer] = outputOf(outcome)?.split('\n') ?? [];
+  return { programs, answer };
+}
 
 /** A CTDB_BASE that the shell sets comes first, then that of the running ctdbd, then the default of the installed one. */
 export async function findInstallation(
@@ -44,7 +54,7 @@ export async function findInstallation(
     daemon === undefined
       ? shell
       : { ...shell, CTDB_BASE: daemon.base, PATH: `${daemon.path}:${shell['PATH'] ?? ''}` };
-  const [programs, etcdir] = outputOf(await runIn(env)('sh', ['-c', LOCATE], TIMEOUT_MS))?.split('\n') ?? [];
+  const { programs, answer: etcdir } = await askCtdbPath(runIn(env), 'etcdir');
   if (programs === undefined || etcdir === undefined) return { env };
   const path = `${env['PATH'] ?? '/usr/bin:/bin'}:${programs}`;
   return { env: { ...env, CTDB_BASE: daemon?.base ?? etcdir, CTDB_ETCDIR: etcdir, PATH: path } };

@@ -1,7 +1,7 @@
 import type { RunCommand } from '../base/command.ts';
+import { findCtdbd } from './locate.ts';
 import { withCtdbd } from './socket/talk.ts';
 import type { CtdbNode } from './tool/nodes.ts';
-import { outputOf, runCtdb } from './tool/run.ts';
 
 const TIMEOUT_MS = 3_000;
 
@@ -10,8 +10,7 @@ const TIMEOUT_MS = 3_000;
  * Undefined when that node does not answer.
  */
 export async function readNodesOf(run: RunCommand, pnn: number): Promise<readonly CtdbNode[] | undefined> {
-  const ctdbdPid = Number(outputOf(await runCtdb(run, ['getpid'])));
-  return withCtdbd<readonly CtdbNode[] | undefined>(ctdbdPid, TIMEOUT_MS, (client, finish) => {
+  return withCtdbd<readonly CtdbNode[] | undefined>(await findCtdbd(run), TIMEOUT_MS, (client, finish) => {
     client.readNodesOf(pnn, finish);
   });
 }

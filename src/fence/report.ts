@@ -2,10 +2,14 @@
  * What the fence tells the commands, in a file beside ctdbd's socket. A file can be read while ctdbd hangs, and outlives a
  * fence that is started again. Other releases read it too: add fields, change none.
  */
-import { readFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { isSea } from 'node:sea';
 import { unlessGone } from '../process/process-table.ts';
 import { besideSocket } from '../ctdb/caller.ts';
+import { type Ctdbd, socketPathOf } from '../ctdb/socket/talk.ts';
 
 /** Instants are in ISO 8601. */
 export interface FenceReport {
@@ -27,6 +31,8 @@ export interface FenceReport {
     /** The shell command that ends the loop. */
     readonly command: string;
   };
+  /** In the script form, the SHA-256 of the bundle that the fence runs. /proc shows only Node.js as its program. */
+  readonly bundle?: string | undefined;
 }
 
 const FILE = 'etcd_fence.json';
@@ -35,11 +41,12 @@ const FILE = 'etcd_fence.json';
  * Undefined when no fence of this ctdbd has written one, as a fence of release 1.3.0 does not.
  * @throws when it cannot be read
  */
-export function readFenceReport(ctdbdPid: number): FenceReport | undefined {
-  const place = besideSocket(ctdbdPid, FILE);
-  const text = unlessGone(() => readFileSync(place.path, 'utf8'));
+export function readFenceReport(of: Ctdbd): FenceReport | undefined {
+  const socket = socketPathOf(of);
+  const text = unlessGone(() => readFileSync(join(dirname(socket), FILE), 'utf8'));
   const { ctdbd, ...report } = JSON.parse(text ?? '{}') as FenceReport & { ctdbd?: string };
-  return ctdbd === place.ctdbd ? report : undefined;
+  // `besideSocket` names a ctdbd by its pid and its socket's time. Only the time is the same in every pid namespace.
+  return ctdbd?.endsWith(` ${statSync(socket).mtimeMs}`) === true ? report : undefined;
 }
 
 /** Does not block, because the disk may be what has stopped the node. */
@@ -47,6 +54,10 @@ export async function writeFenceReport(ctdbdPid: number, report: FenceReport): P
   const { path, ctdbd } = besideSocket(ctdbdPid, FILE);
   await writeFile(`${path}.new`, JSON.stringify({ ctdbd, ...report }));
   await rename(`${path}.new`, path);
+}
+
+function digestOfBundle(): string | undefined {
+  return isSea() ? undefined : unlessGone(() => hash('sha256', readFileSync(process.argv[1] ?? '')));
 }
 
 /** Returns the function that changes fields of the report. What an earlier fence has reported stays until then. */
@@ -65,6 +76,6 @@ export function keepFenceReport(
     report = { ...report, ...changes };
     writing = writing.then(() => writeFenceReport(ctdbdPid, report)).catch(onError);
   };
-  change({});
+  change({ bundle: digestOfBundle() });
   return change;
 }

@@ -19,6 +19,19 @@ async function handover(node, ...args) {
 
 const RELEASE_WITH_ROLES = RELEASE_1_3;
 
+// Runs its arguments in a new pid namespace, where the pid of the node's ctdbd is that of another ctdbd, which has a fence.
+const NAMESAKE = `export CTDBD=$(ctdb getpid) ready=$(mktemp -u); mkfifo $ready
+be='mount -t tmpfs tmpfs /run/ctdb; printf $0 >/proc/self/comm; echo >$ready; sleep infinity; :'
+echo $((CTDBD - 1)) >/proc/sys/kernel/ns_last_pid
+for name in ctdbd ctdb_etcd_fence; do unshare --mount --propagation unchanged sh -c "$be" $name & read -r _ <$ready; done
+test "$(cat /proc/$CTDBD/comm)" = ctdbd
+"$@"`;
+const BESIDE_A_NAMESAKE = [
+  ...'--pid --fork --mount-proc --propagation unchanged sh -ec'.split(' '),
+  NAMESAKE,
+  'sh',
+];
+
 const mayLead = async (node) => (await node.ctdb('getcapabilities')).includes('LEADER: YES');
 const allMayLead = async ({ nodes }) => (await Promise.all(nodes.map(mayLead))).every(Boolean);
 
@@ -57,6 +70,24 @@ void describe('handover', () => {
 
   void it("moves the lead to the chosen node within 10 s, without an election of CTDB's own", (test) =>
     assertMoves(ctdb, test, ({ address }) => address));
+
+  void it("works from a pid namespace that shares only ctdbd's socket, as do check and status", async () => {
+    const leader = await ctdb.allOk();
+    const [here, target] = ctdb.others(leader);
+    const apart = {
+      run: (program, args, limitMs) => here.run('unshare', [...BESIDE_A_NAMESAKE, program, ...args], limitMs),
+    };
+    const { results } = JSON.parse((await apart.run(HELPER, ['check', '--json'], 60_000)).stdout);
+    const unknown = results.filter(({ id }) => /^(ctdb-unknown|fence-(?!slow))/.test(id));
+    assert.deepEqual(
+      unknown.map(({ id }) => id),
+      ['fence-unknown'],
+      JSON.stringify(unknown),
+    );
+    assert.match((await apart.run(HELPER, ['status', '--openmetrics'])).stdout, /^ctdb_etcd_lock_fenced 0$/m);
+    const { status, leader: pnn, error } = await handover(apart, '--to', String(target.pnn));
+    assert.deepEqual([status, pnn], [0, target.pnn], error);
+  });
 
   void it('changes nothing when there is nothing to do, or the target or etcd is not fit', async () => {
     const leader = await ctdb.allOk();

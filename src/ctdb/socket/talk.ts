@@ -3,19 +3,26 @@ import { socketOf } from '../caller.ts';
 import { ControlClient } from './control.ts';
 import type { Daemon, DaemonState } from './control-port.ts';
 
-/** Undefined when ctdbd has no socket, closes it, speaks another protocol, or has not let `talk` finish in time. */
+/** Its pid in /proc, which a helper knows, or the path of its socket, which a command finds (`findCtdbd`). */
+export type Ctdbd = number | string;
+
+/** @throws as `socketOf` does */
+export const socketPathOf = (ctdbd: Ctdbd): string => (typeof ctdbd === 'string' ? ctdbd : socketOf(ctdbd));
+
+/** Undefined when ctdbd was not found, has no socket, closes it, speaks another protocol, or has not let `talk` finish in time. */
 export function withCtdbd<Result>(
-  ctdbdPid: number,
+  ctdbd: Ctdbd | undefined,
   timeoutMs: number | undefined,
   talk: (client: ControlClient, finish: (result: Result) => void) => void,
 ): Promise<Result | undefined> {
+  if (ctdbd === undefined) return Promise.resolve(undefined);
   const { promise, resolve } = Promise.withResolvers<Result | undefined>();
   const fail = (): void => {
     resolve(undefined);
   };
   let client: ControlClient;
   try {
-    client = new ControlClient(socketOf(ctdbdPid), fail);
+    client = new ControlClient(socketPathOf(ctdbd), fail);
   } catch {
     return Promise.resolve(undefined);
   }
@@ -28,19 +35,19 @@ export function withCtdbd<Result>(
   });
 }
 
-export function askCtdbd(ctdbdPid: number, timeoutMs: number): Promise<DaemonState | undefined> {
-  return withCtdbd<DaemonState>(ctdbdPid, timeoutMs, (client, finish) => {
+export function askCtdbd(ctdbd: Ctdbd | undefined, timeoutMs: number): Promise<DaemonState | undefined> {
+  return withCtdbd<DaemonState>(ctdbd, timeoutMs, (client, finish) => {
     client.readState(finish);
   });
 }
 
 /** Sends messages through a ctdbd. False when it has not taken them in time. */
 export async function tellCtdbd(
-  ctdbdPid: number,
+  ctdbd: Ctdbd | undefined,
   timeoutMs: number,
   tell: (daemon: Daemon, state: DaemonState) => void,
 ): Promise<boolean> {
-  const isTold = await withCtdbd<true>(ctdbdPid, timeoutMs, (client, finish) => {
+  const isTold = await withCtdbd<true>(ctdbd, timeoutMs, (client, finish) => {
     // It has to answer first. A hung ctdbd would send the messages when it wakes, however much later that is.
     client.readState((state) => {
       tell(client, state);
