@@ -9,7 +9,7 @@ import type { Log } from '../base/log.ts';
 import type { Caller } from '../ctdb/caller.ts';
 
 /** The first argument of the fence. The arguments of the lock string follow. */
-const FENCE_OPTION = '--fence';
+export const FENCE_OPTION = '--fence';
 
 /** The fence's name in `ps`, but only while it is connected to ctdbd and understands it. The commands look for it. */
 export const FENCE_TITLE = 'ctdb_etcd_fence';

@@ -16,7 +16,8 @@ import { readTunables, type Tunables } from '../ctdb/tool/tunables.ts';
 import { findRefusedCallers } from './callers.ts';
 import type { ConfigFacts } from './config.ts';
 import { type CtdbService, inspectService } from './ctdb-service.ts';
-import { type FenceProcess, findFence } from './fence.ts';
+import { type FenceProgram, inspectFenceProgram } from './fence-program.ts';
+import { type FenceProcess, findFence, findFenceReport } from './fence.ts';
 import type { HolderFacts } from './holder.ts';
 import { nameLock } from './lock.ts';
 import type { System } from './system.ts';
@@ -44,6 +45,8 @@ export interface CtdbFacts {
   readonly tunables?: Tunables | undefined;
   readonly areTunablesUnknown?: boolean;
   readonly fence?: FenceProcess | undefined;
+  /** Read only while ctdbd answers, and the fence runs. */
+  readonly fenceProgram?: FenceProgram | undefined;
   readonly roles?: readonly NodeRole[] | undefined;
   /** ctdbd runs, and does not show its nodes. */
   readonly areNodesUnknown?: boolean;
@@ -120,7 +123,12 @@ async function inspectDaemon(
   // A list has at least this node.
   const listedNodes = listed.length === 0 ? ('unknown' as const) : listed;
   const nodes = { roles, listedNodes, refusedCallers, peers };
-  return { daemon: { state: 'running', lock }, leader, tunables, fence, ...nodes, ...unknown };
+  const running = parseLockString(lock);
+  const fenceProgram =
+    fence?.state === 'running' && running.kind === 'helper'
+      ? await inspectFenceProgram(fence.pid, running.program, () => findFenceReport(run))
+      : undefined;
+  return { daemon: { state: 'running', lock }, leader, tunables, fence, fenceProgram, ...nodes, ...unknown };
 }
 
 async function inspectOtherConfig(

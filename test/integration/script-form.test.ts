@@ -1,8 +1,11 @@
 // The launcher and the bundle, built for a Node.js by its path and installed as packaging/README.md says.
 import assert from 'node:assert/strict';
-import { rm, symlink, writeFile } from 'node:fs/promises';
+import { appendFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { readFenceReport } from '../../src/fence/report.ts';
+import { inspectFenceProgram } from '../../src/inspect/fence-program.ts';
+import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
@@ -10,7 +13,7 @@ import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 
 const CHECKOUT = join(import.meta.dirname, '../..');
 
-test('the script form takes the lock, and check tells it from a foreign script', async () => {
+test('the script form takes the lock, and check tells it from a foreign script, and sees its upgrade', async () => {
   const directory = await temporaryDirectory('script');
   const runtime = join(directory, "the system's node");
   await symlink(process.execPath, runtime);
@@ -40,6 +43,18 @@ test('the script form takes the lock, and check tells it from a foreign script',
   };
   assert.deepEqual(await foundBy(program), []);
   assert.deepEqual(await foundBy(helperProgram()), ['ctdb-copy']);
+
+  await using ctdbd = await FakeCtdbd.start({ hosts: cluster.hosts });
+  ctdbd.run([], { program });
+  const { pid } = await ctdbd.fence();
+  const report = await ctdbd.until('the fence has reported', () => readFenceReport(ctdbd.socket));
+  const stateOf = async (installed) => (await inspectFenceProgram(pid, installed, async () => report)).state;
+  await runChecked('cp', ['-r', 'libexec', 'reinstalled'], { cwd: directory });
+  assert.equal(await stateOf(join(directory, 'reinstalled/ctdb_etcd_lock')), 'installed');
+  assert.equal(await stateOf(helperProgram()), 'outdated');
+  await appendFile(join(directory, 'libexec/program.cjs'), '// another release');
+  assert.equal(await stateOf(program), 'outdated');
+
   await rm(join(directory, 'libexec/program.cjs'));
   assert.deepEqual(await foundBy(helperProgram()), ['ctdb-program']);
   await writeFile(program, '#!/usr/bin/python3\n');
