@@ -1,6 +1,7 @@
 // Compares what names the version of a release: the sources, what is built in dist/, and the tag on HEAD, if any. Also asks the
 // npm registry whether the built-in Node.js is the latest of its major release, because no distribution updates it for us.
-// Exits with 1 when anything differs. CONTRIBUTING.md says how a release is made.
+// Exits with 1 when anything differs, or a step of `.ci/run --release` has not passed for HEAD.
+// CONTRIBUTING.md says how a release is made.
 //
 // Usage: npm run release:check [-- --root DIR]
 //   --root: another checkout than this one
@@ -9,6 +10,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { Commit } from '../test/release/commit.ts';
+import { stepsOf } from '../test/release/steps.ts';
 
 const { values } = parseArgs({
   options: { root: { type: 'string', default: fileURLToPath(new URL('..', import.meta.url)) } },
@@ -63,6 +66,10 @@ for (const name of packages) found.push([`dist/${name}`, find(name, /[_-](\d[^-]
 for (const tag of output('git', 'tag', '--points-at', 'HEAD', 'v[0-9]*').split('\n').filter(Boolean))
   found.push(['the tag of HEAD', tag, `v${version}`]);
 for (const [name, pinned] of Object.entries(runtimes)) found.push([name, pinned, latestOf(name, pinned)]);
+const head = new Commit(values.root);
+const missing = stepsOf(head.paths).filter((step) => head.passOf(step) === undefined);
+const names = missing.map(({ name }) => name).join(' ');
+found.push(['steps of .ci/run --release that have not passed', names || 'none', 'none']);
 
 for (const [place, is, want] of found) {
   console.log(is === want ? `${place}: ${is}` : `${place}: ${is}, want ${want}`);

@@ -10,9 +10,9 @@ import { namespacesOf, removeStaleNamespaces } from './network.ts';
 import { runRandom } from './random.ts';
 import { complaintsOf, describeRate, describeTimes, ratesOf, tableOf, takeOverTimes } from './report.ts';
 import { runScenario } from './run-scenario.ts';
-import { SCENARIOS } from './scenarios.ts';
+import { RELEASE_SCENARIOS, SCENARIOS } from './scenarios.ts';
 
-const USAGE = `Usage: npm run faults -- [--list] [--scenario NAME]... [--etcd RELEASE|all]
+const USAGE = `Usage: npm run faults -- [--list] [--scenario NAME]... [--etcd RELEASE|all] [--by-release]
          [--short] [--again] [--jobs N] [--repeat N] [--setting KEY=VALUE]... [--program FILE] [--out DIR]
        npm run faults -- --random [--minutes N] [--seed S] [--etcd ...] [--out DIR]
 
@@ -23,6 +23,7 @@ injects faults. Needs root. Writes results.json, table.md and one history per sc
   --again    a scenario that did not hold is run once more with the machine to itself, unless there was an overlap
   --jobs     how many scenarios run at the same time, each in its own cluster (3)
   --etcd     ${ETCD_RELEASES.join(', ')}; ETCD_DIR_<LABEL>=DIR adds another, whose programs are in DIR
+  --by-release  only the scenarios whose outcome depends on the release of etcd
   --repeat   runs each scenario so many times and says how often etcd itself ended a lease that was renewed
   --program  another helper than dist/ctdb_etcd_lock, such as one of an older commit
   --setting  a line for the helper's configuration file: --setting watchdog=no shows that overlaps are found
@@ -34,6 +35,7 @@ const { values: options } = parseArgs({
     help: { type: 'boolean', short: 'h', default: false },
     scenario: { type: 'string', multiple: true, default: [] },
     etcd: { type: 'string', default: DEFAULT_RELEASE },
+    'by-release': { type: 'boolean', default: false },
     program: { type: 'string' },
     repeat: { type: 'string', default: '1' },
     setting: { type: 'string', multiple: true, default: [] },
@@ -59,7 +61,8 @@ function scenariosOf(names) {
     if (!SCENARIOS.some((scenario) => scenario.name === name))
       throw new Error(`Unknown scenario ${name}, see --list`);
   }
-  return names.length === 0 ? SCENARIOS : SCENARIOS.filter(({ name }) => names.includes(name));
+  if (names.length > 0) return SCENARIOS.filter(({ name }) => names.includes(name));
+  return options['by-release'] ? RELEASE_SCENARIOS : SCENARIOS;
 }
 
 /** The random mode is one long scenario. */
@@ -118,7 +121,8 @@ async function main() {
     return 0;
   }
   if (options.list) {
-    for (const { name, expectation } of SCENARIOS) console.log(`${name.padEnd(28)} ${expectation}`);
+    for (const { name, expectation } of scenariosOf(options.scenario))
+      console.log(`${name.padEnd(28)} ${expectation}`);
     return 0;
   }
   if (process.getuid?.() !== 0) throw new Error('Network namespaces need root: run it as root');

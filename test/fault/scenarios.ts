@@ -16,3 +16,11 @@ export const SCENARIOS = [
   ...STORE_SCENARIOS,
   ...HELPER_SCENARIOS,
 ];
+
+// Faults on the way from a node to etcd, and of a member that is not the raft leader.
+const LEAVES_RAFT_ALONE = /^(holder-|preferred-member-|two-members-cut-off|packet-loss|member-|take-member-)/;
+
+/** Those in which etcd's elections, leases, log or storage decide. The outcome of the others is the helper's alone. */
+export const RELEASE_SCENARIOS = SCENARIOS.filter(
+  (one) => ![...LATENCY_SCENARIOS, ...HELPER_SCENARIOS].includes(one) && !LEAVES_RAFT_ALONE.test(one.name),
+);

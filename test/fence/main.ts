@@ -3,6 +3,7 @@
  *
  *   --schedules N     so many of each family, or all that it has; 2,000 unless given
  *   --all             every pattern, and 100,000 schedules of the other families
+ *   --part K/N        only the Kth of N equal shares of them. The first also has the rule for every pattern
  *   --mutations       whether each mistake of mutations.ts is found instead
  *   --replay FAMILY:N one schedule, with what happens in it
  */
@@ -14,8 +15,12 @@ import { MUTATIONS } from './mutations.ts';
 const flag = { type: 'boolean' };
 const text = { type: 'string' };
 const { values: options } = parseArgs({
-  options: { schedules: text, all: flag, mutations: flag, mutation: text, replay: text },
+  options: { schedules: text, all: flag, part: text, mutations: flag, mutation: text, replay: text },
 });
+
+const [part, parts] = (options.part ?? '1/1').split('/').map(Number);
+if (!(Number.isInteger(part) && Number.isInteger(parts) && part >= 1 && part <= parts))
+  throw new Error(`--part is "${options.part}", want something like 2/6`);
 
 if (options.mutations) {
   const missed = MUTATIONS.filter(({ title }, nth) => {
@@ -62,7 +67,8 @@ if (options.replay !== undefined) {
   process.exit(0);
 }
 
-for (const size of options.mutation === undefined ? [2, 3, 4, 5] : [2, 3, 4]) {
+const sizes = options.mutation === undefined ? [2, 3, 4, 5] : [2, 3, 4];
+for (const size of part === 1 ? sizes : []) {
   const { patterns, violation } = checkAllPatterns(size);
   if (violation !== undefined) violated(violation);
   console.log(`the rule, ${size} nodes: all ${patterns.toLocaleString('en')} patterns of cuts`);
@@ -73,9 +79,9 @@ const totals = Object.entries(FAMILIES).map(([name, { count }]) => {
   const wanted = Number(options.schedules ?? 2_000);
   return [name, options.all ? (count ?? 100_000) : Math.min(count ?? wanted, wanted)];
 });
-for (let nth = 0; totals.some(([, total]) => nth < total); nth += 1)
+for (let nth = part - 1; totals.some(([, total]) => nth < total); nth += parts)
   for (const [name, total] of totals) if (nth < total) play(name, numberOf(FAMILIES[name], nth));
 for (const [name, total] of totals) {
-  const share = FAMILIES[name].count === total ? 'all ' : '';
+  const share = `${parts > 1 ? `part ${part}/${parts} of ` : ''}${FAMILIES[name].count === total ? 'all ' : ''}`;
   console.log(`${name}: ${share}${total.toLocaleString('en')} schedules, no violation`);
 }

@@ -1,0 +1,147 @@
+// How `.ci/run --release` skips, voids and resumes, with steps of shell in a throw-away repository.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { Commit } from '../release/commit.ts';
+import { runSteps } from '../release/run-steps.ts';
+import { isRunning, spawnTied, temporaryDirectory } from '../support/processes.ts';
+import { waitFor } from '../support/wait.ts';
+
+/** A step that depends on the files whose names begin with its own, and notes that it has run. */
+const step = (name, command = 'true', traits = {}) => ({
+  name,
+  command: `echo ${name} >>ran; ${command}`,
+  lane: 'alone',
+  needs: [],
+  dependsOn: (path) => path.startsWith(name),
+  ...traits,
+});
+
+async function makeCheckout() {
+  const root = await temporaryDirectory('release');
+  const shell = (script) => execFileSync('sh', ['-ec', script], { cwd: root });
+  const commit = (script) =>
+    shell(`${script}; git add -A; git -c user.name=test -c user.email=test@example.com commit -qm change`);
+  const wordsOf = (name) => readFileSync(join(root, name), 'utf8').match(/\S+/g) ?? [];
+  commit("git init -q; printf '%s\\n' .cache ran pid >.gitignore; touch a b");
+  /** Resolves to the result of each step, and to what has run. */
+  const run = async (steps, { setups = {}, signal = new AbortController().signal } = {}) => {
+    writeFileSync(join(root, 'ran'), '');
+    const outcomes = await runSteps({
+      commit: new Commit(root),
+      steps,
+      setups,
+      signal,
+      say: () => undefined,
+    });
+    return [[...outcomes.values()].map(({ result }) => result).join(), wordsOf('ran').join()];
+  };
+  const pid = () =>
+    waitFor('the step runs', () => existsSync(join(root, 'pid')) && wordsOf('pid').map(Number)[0]);
+  return { root, shell, commit, run, pid };
+}
+
+// It leaves its parent, its session and its environment, as the nodes of the tests do.
+const daemon = (first = '') => `(setsid env -i sh -c '${first} echo $$ >pid; exec sleep 1000' &)`;
+
+void describe(
+  'the verification of a release',
+  { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 },
+  () => {
+    test('skips a step that has passed, until one of its files or its command changes', async () => {
+      const { commit, run } = await makeCheckout();
+      const steps = [step('a'), step('b')];
+      assert.deepEqual(await run(steps), ['passed,passed', 'a,b']);
+      commit('touch other');
+      assert.deepEqual(await run(steps), ['passed,passed', '']);
+      for (const change of ['echo 1 >a', 'touch a2', 'chmod +x a', 'rm a']) {
+        commit(change);
+        assert.deepEqual(await run(steps), ['passed,passed', 'a'], change);
+      }
+      assert.deepEqual(await run([step('a'), step('b', ':')]), ['passed,passed', 'b']);
+    });
+
+    test('runs the steps of each lane, with the set-ups that they need, and no variable that narrows a suite', async () => {
+      const { run } = await makeCheckout();
+      const lanes = ['alone', 'computing', 'faults', 'clusters', 'installing'];
+      const steps = lanes.map((lane) =>
+        step(lane, 'test "$CI,$NODE_TEST_CONTEXT" = true,', { lane, needs: ['x'] }),
+      );
+      const options = { setups: { x: 'echo x >>ran', y: 'echo y >>ran' } };
+      const [results, ran] = await run(steps, options);
+      assert.match(results, /^(passed,?){5}$/);
+      assert.equal(ran.replace('computing,', ''), 'x,alone,faults,clusters,installing');
+      assert.deepEqual(await run(steps, options), [results, '']);
+    });
+
+    test('does not count a step that fails, lacks its program or its set-up, or skips tests', async () => {
+      const { root, run } = await makeCheckout();
+      const testing = (name, code) => {
+        writeFileSync(join(root, `.${name}.mjs`), `import { describe, test } from 'node:test'; ${code}`);
+        return step(name, `${process.execPath} --test .${name}.mjs`);
+      };
+      const steps = [
+        step('a', 'false'),
+        step('b', 'no-such-program'),
+        step('c', 'true', { needs: ['broken'] }),
+        testing('d', "test('x', { skip: true });"),
+        testing('e', "test('x'); describe('y', { skip: true });"),
+        testing('f', "test('x', { todo: true });"),
+        testing('g', "test('x');"),
+      ];
+      const results = 'FAILED,FAILED,not run,FAILED,FAILED,FAILED,passed';
+      assert.deepEqual(await run(steps, { setups: { broken: 'false' } }), [results, 'a,b,d,e,f,g']);
+      assert.deepEqual(await run(steps, { setups: { broken: 'false' } }), [results, 'a,b,d,e,f']);
+    });
+
+    test('does not count a step whose files differ from the commit, before it or after it', async () => {
+      const { shell, run } = await makeCheckout();
+      for (const change of ['echo 1 >a', 'touch a2', 'rm a']) {
+        shell(change);
+        assert.equal((await run([step('a'), step('b')]))[0], 'not run,passed', change);
+        shell('git checkout -q .; rm -f a2');
+      }
+      const steps = [step('a', 'echo 1 >a')];
+      assert.deepEqual(await run(steps), ['not run', 'a']);
+      shell('git checkout -q .');
+      assert.deepEqual(await run(steps), ['not run', 'a']);
+    });
+
+    test('leaves no process when it is interrupted, also none that ignores SIGTERM, and resumes', async () => {
+      const { root, run, pid } = await makeCheckout();
+      const wait = `test -e pid || { ${daemon('trap "" TERM;')}; sleep 1000; }`;
+      const steps = [step('a'), step('b', wait), step('c')];
+      const interruption = new AbortController();
+      const running = run(steps, { signal: interruption.signal });
+      const left = await pid();
+      interruption.abort();
+      assert.deepEqual(await running, ['passed,interrupted,not run', 'a,b']);
+      assert.equal(isRunning(left), false);
+      assert.deepEqual(await run(steps), ['passed,passed,passed', 'b,c']);
+      rmSync(join(root, 'pid'));
+      await run([step('d', `${daemon()}; until test -s pid; do sleep 0.05; done`)]);
+      assert.equal(isRunning(await pid()), false);
+    });
+
+    test('leaves no process when it is killed', async () => {
+      const { root, pid } = await makeCheckout();
+      const script = `
+      import { Commit } from '${new URL('../release/commit.ts', import.meta.url)}';
+      import { runSteps } from '${new URL('../release/run-steps.ts', import.meta.url)}';
+      const steps = [{ name: 'a', lane: 'alone', command: process.argv[1], dependsOn: () => false }];
+      const { signal } = new AbortController();
+      await runSteps({ commit: new Commit('${root}'), steps, setups: {}, signal, say: () => undefined });`;
+      const runner = spawnTied(process.execPath, [
+        '--input-type=module',
+        '-e',
+        script,
+        `${daemon()}; sleep 1000`,
+      ]);
+      const left = await pid();
+      runner.kill('SIGKILL');
+      await waitFor('its processes have exited', () => !isRunning(left));
+    });
+  },
+);

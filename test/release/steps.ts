@@ -1,0 +1,132 @@
+// What `.ci/run --release` runs, and which files each step tests.
+import { basename } from 'node:path';
+import { DEBIAN_RELEASES } from '../support/etcd-programs.ts';
+
+/** What steps need. These run first and alone, in this order, so that no step builds or installs beside another. */
+export const SETUPS = {
+  binary: 'rm -f dist/ctdb_etcd_lock && test/setup.sh --prometheus',
+  ctdb: 'test/ctdb/setup.sh bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}',
+  systemd: 'test/systemd/setup.sh',
+  deb: 'rm -f dist/ctdb-etcd-lock* && npm run package -- --no-build --deb',
+  packages: 'test/package/setup.sh',
+  selinux: 'test/package/selinux/setup.sh --no-build',
+};
+
+/** The files that not every step depends on. The first pattern that fits counts; a file that fits none counts for all. */
+const PARTS = {
+  docs: /\.md$/,
+  testFiles: /\.test\.ts$/,
+  lint: /^(cspell\.json|eslint\.config\.mjs|\.(prettier|markdownlint|dependency-cruiser)[^/]*)$/,
+  otherTests: /^(\.ci|test\/(unit|integration|conformance|bench|demo|release))\//,
+  sim: /^test\/sim\//,
+  model: /^test\/fence\/(main|model.*|mutations|patterns|schedules)\.ts$/,
+  faults: /^test\/fault\//,
+  compare: /^test\/ctdb\/compare[./]/,
+  ctdb: /^test\/ctdb\//,
+  systemd: /^test\/systemd\//,
+  package: /^test\/package\//,
+};
+
+const MODEL_PARTS = 6;
+
+/**
+ * The steps for a commit with these files. Each has
+ * - `lane`: what may run beside it, see `runSteps`
+ * - `command`: for bash. `$STEP_DIR` is a directory that it finds again for as long as its files stay the same
+ * - `needs`: names in `SETUPS`
+ * - `entries`: the programs or tests that it starts. test/unit/release/steps.test.ts follows their imports
+ * - `dependsOn(path)`: whether a change of that file voids its result
+ */
+export function stepsOf(paths) {
+  const steps = [];
+  const matching = (pattern) => paths.filter((path) => pattern.test(path));
+  const add = (name, command, { lane, needs = [], entries = [], uses = Object.keys(PARTS) }) => {
+    const dependsOn = (path) => {
+      const part = Object.keys(PARTS).find((one) => PARTS[one].test(path));
+      return part === undefined || uses.includes(part) || entries.includes(path);
+    };
+    steps.push({ name, command, lane, needs, entries, dependsOn });
+  };
+  const addEach = (suite, command, traits) => {
+    for (const file of matching(new RegExp(`^test/${suite}/[^/]*\\.test\\.ts$`)))
+      add(`${suite}/${basename(file, '.test.ts')}`, `${command} ${file}`, { ...traits, entries: [file] });
+  };
+
+  for (const lane of ['real-time', 'parallel'])
+    add(`test/${lane}`, `LANE=${lane} npm run test:all`, { lane: 'alone', needs: ['binary'] });
+  add('compare', 'npm run compare:ctdb -- --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"', {
+    lane: 'alone',
+    needs: ['binary', 'ctdb'],
+    entries: ['test/ctdb/compare.ts'],
+    uses: ['compare', 'ctdb'],
+  });
+  // Alone, because it writes into dist/.
+  add('arm64', 'npm run test:arm64', {
+    lane: 'alone',
+    needs: ['binary', 'deb'],
+    entries: matching(/^test\/package\/arm64\/.*\.test\.ts$/),
+    uses: ['package'],
+  });
+
+  add('check', 'npm run check', { lane: 'computing' });
+  const sim = {
+    lane: 'computing',
+    entries: ['test/sim/main.ts', 'test/sim/mutation-main.ts'],
+    uses: ['sim'],
+  };
+  add('sim/schedules', 'npm run sim -- --schedules 100000 --jobs 1', sim);
+  add('sim/mutations', 'npm run sim:mutations -- --jobs 1', sim);
+  const model = { lane: 'computing', entries: ['test/fence/main.ts'], uses: ['sim', 'model'] };
+  add('model/mutations', 'npm run model:fence -- --mutations', model);
+  for (let part = 1; part <= MODEL_PARTS; part += 1)
+    add(`model/${part}`, `npm run model:fence -- --all --part ${part}/${MODEL_PARTS}`, model);
+
+  const faults = {
+    lane: 'faults',
+    needs: ['binary'],
+    entries: ['test/fault/main.ts', 'test/fault/transport/main.ts'],
+    uses: ['faults', 'sim'],
+  };
+  add('faults/transport', 'npm run faults:transport', faults);
+  for (const [nth, release] of DEBIAN_RELEASES.entries()) {
+    const which = nth === 0 ? '' : ' --by-release';
+    add(`faults/${release}`, `npm run faults -- --etcd ${release}${which} --again --out "$STEP_DIR"`, faults);
+  }
+
+  // These come first because they are few and long. They run the commands of the manual.
+  addEach('systemd', 'DEB=$(echo "$PWD"/dist/*_amd64.deb) npm run test:systemd --', {
+    lane: 'clusters',
+    needs: ['binary', 'systemd', 'deb'],
+    uses: ['systemd', 'ctdb', 'package', 'docs'],
+  });
+  addEach('ctdb', 'CTDB_LOGS=$STEP_DIR npm run test:ctdb --', {
+    lane: 'clusters',
+    needs: ['binary', 'ctdb'],
+    uses: ['ctdb'],
+  });
+
+  add('packages', 'npm run test:package -- --no-build', {
+    lane: 'installing',
+    needs: ['binary', 'deb', 'packages'],
+    entries: matching(/^test\/package\/[^/]*\.test\.ts$/),
+    uses: ['package', 'ctdb', 'docs'],
+  });
+  add('selinux', 'npm run test:selinux -- --no-build', {
+    lane: 'installing',
+    needs: ['binary', 'deb', 'packages', 'selinux'],
+    uses: ['package', 'ctdb'],
+  });
+  add('containers', 'npm run test:containers', {
+    lane: 'installing',
+    needs: ['binary', 'ctdb'],
+    entries: matching(/^test\/ctdb\/containers\/.*\.test\.ts$/),
+    uses: ['ctdb', 'package', 'docs'],
+  });
+  add('npm', 'npm run test:npm', {
+    lane: 'installing',
+    needs: ['binary'],
+    entries: matching(/^test\/package\/npm\/.*\.test\.ts$/),
+    uses: ['package'],
+  });
+  return steps;
+}
