@@ -53,7 +53,7 @@ export function stepsOf(paths) {
   };
 
   for (const lane of ['real-time', 'parallel'])
-    add(`test/${lane}`, `LANE=${lane} npm run test:all`, { lane: 'alone', needs: ['binary'] });
+    add(`tests/${lane}`, `LANE=${lane} npm run test:all`, { lane: 'alone', needs: ['binary'] });
   add('compare', 'npm run compare:ctdb -- --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"', {
     lane: 'alone',
     needs: ['binary', 'ctdb'],

@@ -9,7 +9,7 @@ const CHECKOUT = join(import.meta.dirname, '../../..');
 const STEPS = stepsOf(globSync('test/**/*.ts', { cwd: CHECKOUT }));
 const read = (path) => readFileSync(join(CHECKOUT, path), 'utf8');
 
-/** These files, and all that they import or name by a relative path. A page stands for the directory docs/. */
+/** These files, and all that they import or name by a relative path. One page stands for the whole manual. */
 function reachedFrom(entries) {
   const files = new Set(entries);
   for (const file of files) {
@@ -17,7 +17,7 @@ function reachedFrom(entries) {
     if (!/^test\/.*\.ts$/.test(file) || file.endsWith('/pauses-table.ts')) continue;
     for (const [, name] of read(file).matchAll(/['`](\.\.?\/[\w./-]+|[\w-]+\.(?:ts|py|sh))['`]/g)) {
       const path = join(dirname(file), name);
-      if (existsSync(join(CHECKOUT, path))) files.add(path === 'docs/' ? 'docs/page.md' : path);
+      if (existsSync(join(CHECKOUT, path))) files.add(path === 'docs/' ? 'README.md' : path);
     }
   }
   return [...files];
@@ -46,11 +46,11 @@ void describe('the steps of a release', () => {
   });
 
   test('are voided by a page only if they read or install it, and by a test only if they run it', () => {
-    assert.deepEqual(voidedBy('docs/page.md'), ['test', 'check', 'systemd', 'packages', 'containers']);
+    assert.deepEqual(voidedBy('README.md'), ['tests', 'check', 'systemd', 'packages', 'containers']);
     const voided = STEPS.filter(({ dependsOn }) => dependsOn('test/ctdb/handover.test.ts'));
     assert.deepEqual(
       voided.map(({ name }) => name),
-      ['test/real-time', 'test/parallel', 'check', 'ctdb/handover'],
+      ['tests/real-time', 'tests/parallel', 'check', 'ctdb/handover'],
     );
   });
 
