@@ -104,8 +104,13 @@ function commit() {
   }
 }
 
-/** Writes the program and what it imports as one function that takes `require`, and beside it what went in. */
-async function bundle(outfile) {
+const partOf = (name) => readFileSync(join(PARTS, name), 'utf8');
+
+/**
+ * Writes the program and what it imports as one function that takes `require`, and beside it what went in.
+ * @param prelude statements that come before that function
+ */
+async function bundle(outfile, prelude = '') {
   const info = { version: versionOf('.'), commit: commit(), etcd3: versionOf('node_modules/etcd3') };
   const { metafile } = await build({
     absWorkingDir: ROOT,
@@ -121,7 +126,7 @@ async function bundle(outfile) {
     sourcemap: 'external',
     sourcesContent: false,
     legalComments: 'none',
-    banner: { js: `(function(require){"use strict";const __BUILD__=${JSON.stringify(info)};` },
+    banner: { js: `${prelude}(function(require){"use strict";const __BUILD__=${JSON.stringify(info)};` },
     footer: { js: '})' },
     plugins: [staticMessages],
     metafile: true,
@@ -173,7 +178,7 @@ async function buildForNpm(directory, runtime) {
       : `'${runtime.replaceAll("'", "'\\''")}'`;
   const remedy = runtime === undefined ? "install with npm's optional packages" : 'install $node';
   const program = join(directory, 'program.cjs');
-  await bundle(program);
+  await bundle(program, partOf('priority.cjs'));
   appendFileSync(program, '(require);');
   const command = `#!/bin/sh
 # Variables for Node.js, its library libuv and gRPC are not meant for this program.
@@ -219,7 +224,7 @@ async function buildBinary(arch, runtime) {
   if (runtime === undefined) record.source = `the npm package node-linux-${arch}`;
   writeFileSync(at('runtime.json'), JSON.stringify(record));
   await bundle(at('program.cjs'));
-  copyFileSync(join(PARTS, 'boot.cjs'), at('boot.cjs'));
+  writeFileSync(at('boot.cjs'), partOf('priority.cjs') + partOf('boot.cjs'));
   // Before the program goes in: stripping afterwards would destroy it.
   if (hasProgram(strip)) execFileSync(strip, ['--strip-all', '-o', at('node'), binary]);
   else {

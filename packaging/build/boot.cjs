@@ -1,4 +1,4 @@
-// What the packed binary runs first: it loads the program together with its code cache.
+// What the packed binary runs after priority.cjs: it loads the program together with its code cache.
 'use strict';
 const { getRawAsset } = require('node:sea');
 const { Script } = require('node:vm');
