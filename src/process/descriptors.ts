@@ -7,11 +7,12 @@ import { closeSync, readdirSync, readlinkSync } from 'node:fs';
  *
  * The runtime marks all descriptors that it finds at its start as close-on-exec, so that mark does not show which of
  * them are inherited. Its own are anonymous inodes (epoll, eventfd), /dev/null, and pipes that have both ends here and
- * none in the parent process.
+ * none in the parent process. An inherited descriptor has the same number there, so only those are looked at: ctdbd has one
+ * more for each client.
  */
 export function closeInheritedDescriptors(parentPid: number): void {
-  const own = openFilesOf('self').filter(({ fd }) => fd > 2);
-  const ofParent = openFilesOf(parentPid).map(({ target }) => target);
+  const own = ownDescriptors().filter(({ fd }) => fd > 2);
+  const ofParent = own.map(({ fd }) => targetOf(parentPid, fd));
   for (const { fd, target } of own) {
     const ends = own.filter((other) => other.target === target).length;
     const isOwnPipe = target.startsWith('pipe:') && ends === 2 && !ofParent.includes(target);
@@ -19,16 +20,21 @@ export function closeInheritedDescriptors(parentPid: number): void {
   }
 }
 
-/** What a process has open, and where that leads. Empty for another user's process, and without /proc. */
-function openFilesOf(pid: number | 'self'): { readonly fd: number; readonly target: string }[] {
-  const directory = `/proc/${pid}/fd`;
+/** Undefined for a closed descriptor, as the one that has read the directory, and for another user's process. */
+function targetOf(pid: number | 'self', fd: number): string | undefined {
   try {
-    return readdirSync(directory).flatMap((fd) => {
-      try {
-        return { fd: Number(fd), target: readlinkSync(`${directory}/${fd}`) };
-      } catch {
-        return []; // closed by now, as the descriptor that read the directory
-      }
+    return readlinkSync(`/proc/${pid}/fd/${fd}`);
+  } catch {
+    return undefined;
+  }
+}
+
+/** What this process has open, and where that leads. Empty without /proc. */
+function ownDescriptors(): { readonly fd: number; readonly target: string }[] {
+  try {
+    return readdirSync('/proc/self/fd').flatMap((name) => {
+      const target = targetOf('self', Number(name));
+      return target === undefined ? [] : { fd: Number(name), target };
     });
   } catch {
     return [];
