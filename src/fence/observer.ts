@@ -77,15 +77,15 @@ export class Observer {
     this.#needsState = this.#askedAtMs !== undefined;
     if (this.#needsState) return;
     const nowMs = (this.#askedAtMs = this.#tools.now());
-    const keepsSettings = !this.#needsSettings(nowMs);
-    if (!keepsSettings) this.#settingsAtMs = nowMs;
+    const withSettings = this.#needsSettings(nowMs);
+    if (withSettings) this.#settingsAtMs = nowMs;
     this.#tools.daemon.readState((state) => {
       const isFirst = this.#state === undefined;
       this.#askedAtMs = undefined;
       this.#update(state);
       if (isFirst) this.#ping(this.#tools.now() - Math.max(0, this.#limits.patienceMs - FIRST_PING_MS));
       onState(state);
-    }, keepsSettings);
+    }, withSettings);
     this.#pingedAtMs = nowMs;
     this.#ping(nowMs);
   }

@@ -12,6 +12,7 @@ import { waitFor } from '../support/wait.ts';
 import { CtdbCluster } from './support/cluster.ts';
 import { makeHub } from './support/hub.ts';
 import { Judge } from './support/judge.ts';
+import { RECOVERED } from './support/log.ts';
 import { CTDB_RELEASES } from './support/node.ts';
 
 function socketPathOf(node) {
@@ -67,12 +68,34 @@ async function checkCallIsIgnored(cluster, nodes) {
   assert.equal(leader.holder().pid, pid);
 }
 
+async function checkRecoveryMode(cluster, nodes) {
+  const leader = await cluster.allOk(nodes);
+  const judge = new Judge(cluster);
+  using own = connectTo(socketPathOf(leader));
+  own.client.setRecoveryMode();
+  for (const node of nodes) await judge.awaitLine(RECOVERED, [node]);
+}
+
+/** A leader goes on when the broadcast of another is contradicted. */
+async function checkNaming(cluster, nodes) {
+  const leader = await cluster.allOk(nodes);
+  const judge = new Judge(cluster);
+  using own = connectTo(socketPathOf(leader));
+  own.client.nameLeader(nodes.find((node) => node !== leader).pnn);
+  own.client.nameLeader(leader.pnn);
+  await own.until(
+    'it broadcasts again',
+    () => own.heard.leaders.filter((pnn) => pnn === leader.pnn).length > 2,
+  );
+  assert.deepEqual(judge.lines(/^Start election/), []);
+}
+
 const ANNOUNCE = `
   const { ControlClient } = await import('${new URL('../../src/ctdb/socket/control.ts', import.meta.url)}');
   const client = new ControlClient(process.argv[1], () => undefined);
   const state = () => new Promise((resolve) => client.readState(resolve));
   await state();
-  client.announceAddresses();
+  client.announceAddresses(0);
   await state();
   await state();
   client.close();`;
@@ -130,6 +153,8 @@ describe("ctdbd's socket", { concurrency: true }, () => {
       const hasBroadcasts = release !== 'bullseye';
       await checkAnnouncement(node, other);
       await (hasBroadcasts ? checkElections : checkCallIsIgnored)(cluster, [node, other]);
+      if (hasBroadcasts) await checkNaming(cluster, [node, other]);
+      await checkRecoveryMode(cluster, [node, other]);
       await checkControlContract({
         socket: socketPathOf(node),
         addresses: node.plan.addresses,

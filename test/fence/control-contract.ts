@@ -49,6 +49,7 @@ export async function checkControlContract(bed) {
       nodes: first.nodes.map(({ pnn, address, isDisconnected }) => [pnn, address, isDisconnected]),
       publicAddresses: first.publicAddresses.toSorted(),
       generation: 7,
+      clients: 2,
     },
     stateOf({
       nodes: bed.addresses.map((address, pnn) => [pnn, address, pnn === 2]),
@@ -56,6 +57,8 @@ export async function checkControlContract(bed) {
       publicAddresses: PUBLIC_ADDRESSES,
     }),
   );
+
+  assert.ok(first.clients > 1);
 
   const answered = [];
   for (const pnn of [2, 1, 1, 1]) client.ping(pnn, (giveUpMs) => answered.push([pnn, giveUpMs]));

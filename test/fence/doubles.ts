@@ -20,6 +20,7 @@ export function stateOf(changes = {}) {
     isStopped: false,
     isUnhealthy: false,
     banS: 0,
+    clients: 2,
     mayBan: true,
     mayLead: true,
     deadMs: 25_000,

@@ -12,6 +12,7 @@ openSync(`${directory}/locking.tdb.0`, 'w');
 const state = {
   tunables: { KeepaliveInterval: 5, KeepaliveLimit: 5, ControlTimeout: 60, EnableBans: 1 },
   flags: [0, 0, 0],
+  publicV4: [10, 99, 0, 7],
   ...{
     vnnMap: [0, 1, 2],
     generation: 7,
@@ -22,7 +23,9 @@ const state = {
     runState: 5,
     silent: [],
   },
-  ...{ bans: 0, checks: 0, deferredS: 0, addressesOn: [0, 1], elections: 0, resignations: 0 },
+  ...{ bans: 0, checks: 0, deferredS: 0, addressesOn: [0, 1], resignations: 0, clients: 2 },
+  /** The controls and broadcasts of elections, such as `recovery mode to all`, `call to this` or `0 to this`. */
+  election: [],
 };
 const change = (changes) => process.send({ state: Object.assign(state, changes) });
 
@@ -35,14 +38,20 @@ function u32(...values) {
 const v4 = (...octets) => Buffer.concat([Buffer.of(2, 0, 0, 0, ...octets)], 28);
 const v6 = (hex) => Buffer.concat([u32(10, 0), Buffer.from(hex, 'hex')], 28);
 
+const NAMES = { 0xf0000001: 'this', 0xf0000004: 'all', 0xffffffff: 'call' };
+const noteElection = (what, to) =>
+  void change({ election: [...state.election, `${NAMES[what] ?? what} to ${NAMES[to] ?? to}`] });
+
 /** By opcode: the data of the reply, or its status. */
 const CONTROLS = {
+  3: () => state.clients,
   1: () => u32(1, Number(state.generation === 1), 0),
   5: () => u32(state.generation, state.vnnMap.length, ...state.vnnMap),
   15: () => {
     change({ checks: state.checks + 1 });
     return Number(state.generation === 1);
   },
+  16: (data, to) => noteElection(data.readUInt32LE(0) === 1 ? 'recovery mode' : 'normal mode', to),
   35: () => 0,
   49: (data, to) =>
     state.flags[to] & 1 ? -1 : u32(state.tunables[data.toString('latin1', 4, data.length - 1)]),
@@ -51,7 +60,7 @@ const CONTROLS = {
   90: () =>
     Buffer.concat([
       u32(2, state.addressesOn[0]),
-      v4(10, 99, 0, 7),
+      v4(...state.publicV4),
       u32(state.addressesOn[1]),
       v6('fd000099000000000000000000000007'),
     ]),
@@ -84,13 +93,14 @@ function serve(socket, packet) {
     const [srvid, data] = [packet.subarray(32, 40), packet.subarray(44, 44 + packet.readUInt32LE(40))];
     if (srvid.equals(u32(0, 0xfb040000))) change({ deferredS: data.readUInt32LE(16) });
     else if (srvid.equals(u32(0, 0xf1000000))) change({ resignations: state.resignations + 1 });
-    else if (srvid.equals(u32(0, 0xf1010000))) change({ elections: state.elections + 1 });
+    else if (srvid.equals(u32(0, 0xf1010000))) noteElection(data.readUInt32LE(0), to);
     if (to >= 0xf0000000) deliver(srvid, data);
     return;
   }
   if (state.silent.includes(to)) return;
   if (opcode === 23) listeners.add({ socket, wanted: packet.subarray(40, 48) });
   const result = opcode === 23 ? 0 : CONTROLS[opcode](packet.subarray(60, 60 + packet.readUInt32LE(56)), to);
+  if (packet.readUInt32LE(52) & 1) return; // no reply is wanted
   const [status, data] = Buffer.isBuffer(result) ? [0, result] : [result ?? 0, Buffer.alloc(0)];
   write(socket, 8, id, Buffer.concat([u32(status, data.length, 0), data]));
 }

@@ -5,6 +5,7 @@
  */
 import { sleepUntil, whenAborted } from '../../base/clock.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
+import { forceElection } from '../../ctdb/force-election.ts';
 import type { Daemon } from '../../ctdb/socket/control-port.ts';
 import { ctdbLeader } from '../../ctdb/tool/leader.ts';
 import { outputOf, runCtdb } from '../../ctdb/tool/run.ts';
@@ -52,7 +53,7 @@ const INTERRUPTED: MoveResult = {
   },
 };
 
-/** Gives the successor the first chance at the lock, and then all nodes. A holder of 1.3.0 or older calls no election. */
+/** Gives the successor the first chance at the lock, and then all nodes in an ordinary election. */
 async function untilTaken(
   successor: number,
   { tell, readLock, clock, interrupted }: MoveTools,
@@ -65,7 +66,8 @@ async function untilTaken(
     isLast = clock.now() >= endMs;
     if (lock === 'free')
       await tell((daemon) => {
-        daemon.callElection(isLast ? 'all' : successor);
+        if (isLast) forceElection(daemon, 'all');
+        else daemon.callElection(successor);
       });
   }
 }

@@ -59,15 +59,3 @@ export async function tellCtdbd(
   });
   return isTold ?? false;
 }
-
-/** Resolves with true at the next broadcast of a leader. CTDB before 4.16 has none. */
-export function hearLeader(ctdbdPid: number): Promise<true | undefined> {
-  return withCtdbd<true>(ctdbdPid, undefined, (client, finish) => {
-    client.listen({
-      onLeader: (pnn) => {
-        if (pnn !== undefined) finish(true);
-      },
-      onNote: () => undefined,
-    });
-  });
-}

@@ -85,6 +85,10 @@ class FakeCtdb {
     });
   }
 
+  setRecoveryMode() {
+    this.sent.push('recovery mode');
+  }
+
   callElection(to) {
     const tries = (node) => [node.pnn, 'all'].includes(to) && node.outUntilMs <= this.clock.now();
     const winner = this.nodes.find((node) => tries(node) && !node.lacksEtcd && !node.isStopping);
