@@ -11,6 +11,9 @@ import type { Caller } from '../ctdb/caller.ts';
 /** The first argument of the fence. The arguments of the lock string follow. */
 export const FENCE_OPTION = '--fence';
 
+/** The only argument of this program when the guard of a suspension runs it (stop/guard.ts). */
+export const GUARD_OPTION = '--resume-smbd';
+
 /** The fence's name in `ps`, but only while it is connected to ctdbd and understands it. The commands look for it. */
 export const FENCE_TITLE = 'ctdb_etcd_fence';
 
@@ -52,13 +55,17 @@ export function fenceArgsOf(
   return first === FENCE_OPTION && (env['CTDBD'] ?? env['RECOVERD']) !== undefined ? rest : undefined;
 }
 
+/** The words that start this program, packed or not. */
+export function ownProgram(): string[] {
+  return [process.execPath, ...(isSea() ? [] : [...process.execArgv, ...process.argv.slice(1, 2)])];
+}
+
 /** Does nothing if a fence runs. Never throws. Call it before the answer to CTDB, because a holder must not fork. */
 export function startFence(
   { ctdbdPid, env }: Pick<Caller, 'ctdbdPid' | 'env'>,
   helperArgs: readonly string[],
   log: Pick<Log, 'error'>,
 ): void {
-  const program = [process.execPath, ...(isSea() ? [] : [...process.execArgv, ...process.argv.slice(1, 2)])];
   const onError = (error: unknown): void => {
     log.error(
       'fence-failed',
@@ -68,7 +75,7 @@ export function startFence(
   try {
     spawn(
       '/bin/sh',
-      ['-c', 'eval "$SCRIPT"', 'ctdb_etcd_lock-fence', ...program, FENCE_OPTION, ...helperArgs],
+      ['-c', 'eval "$SCRIPT"', 'ctdb_etcd_lock-fence', ...ownProgram(), FENCE_OPTION, ...helperArgs],
       {
         cwd: '/',
         detached: true,

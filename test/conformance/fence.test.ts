@@ -4,7 +4,8 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { readFenceReport } from '../../src/fence/report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
-import { makeMachine } from '../../src/fence/machine.ts';
+import { removeAddresses } from '../../src/fence/stop/addresses.ts';
+import { Sessions } from '../../src/fence/stop/sessions.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';
 import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../fence/control-contract.ts';
 import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
@@ -12,6 +13,7 @@ import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { freePort } from '../support/ports.ts';
 import { isRunning, processState, runChecked } from '../support/processes.ts';
 
+const THIS_NODE = 0xf0000001;
 const [DISCONNECTED, STOPPED] = [0x1, 0x20];
 const NODE_2_IS_LOST = { flags: [0, 0, DISCONNECTED], leader: null };
 const SHORT_KEEPALIVE = {
@@ -30,6 +32,7 @@ const alive = (pids) =>
   Object.keys(pids)
     .filter((name) => isRunning(pids[name]))
     .sort();
+const suspended = (pids) => alive(pids).filter((name) => processState(pids[name]) === 'T');
 const ALL_OF_SMBD = ['listener', 'notifyd', 'session'];
 
 async function appendSetting({ base }, line) {
@@ -48,11 +51,12 @@ void describe('the fence', { concurrency: 4 }, () => {
     await using ctdbd = await FakeCtdbd.start({});
     ctdbd.set({ flags: [0, 0, DISCONNECTED], vnnMap: [0, 1] });
     await ctdbd.until('node 2 is down', () => ctdbd.state.vnnMap.length === 2);
+    const tunables = { ...ctdbd.state.tunables };
     await checkControlContract({
       socket: ctdbd.socket,
       addresses: ['10.98.0.1', '10.98.0.2', '10.98.0.3'],
       hasBroadcasts: true,
-      setTunable: (name, value) => ctdbd.set({ tunables: { ...ctdbd.state.tunables, [name]: value } }),
+      setTunable: (name, value) => ctdbd.set({ tunables: Object.assign(tunables, { [name]: value }) }),
       turnLeaderRoleOff: () => ctdbd.set({ mayLead: 0 }),
       isRecoveryDeferred: (seconds) => ctdbd.state.deferredS === seconds,
       stop: () => ctdbd.set({ flags: [STOPPED, 0, DISCONNECTED] }),
@@ -69,7 +73,7 @@ void describe('the fence', { concurrency: 4 }, () => {
     assert.equal(isRunning(fence.pid), false);
   });
 
-  test("kills the sessions of this ctdbd's smbd, removes the addresses, renews its ban, and says so once", async () => {
+  test("kills the sessions of this ctdbd's smbd, renews its ban, and says so once", async () => {
     await using ctdbd = await startNode();
     const [own, foreign] = [await ctdbd.startSmbd(), await ctdbd.startSmbd('other.tdb.0')];
     await ctdbd.rounds(3);
@@ -77,8 +81,7 @@ void describe('the fence', { concurrency: 4 }, () => {
     ctdbd.set(NODE_2_IS_LOST);
     await ctdbd.until('the ban is renewed', () => ctdbd.state.bans >= 3);
     assert.deepEqual([alive(own), alive(foreign)], [['listener', 'notifyd'], ALL_OF_SMBD]);
-    await ctdbd.until('the addresses are removed', () => ctdbd.removedAddresses.length > 0);
-    assert.deepEqual([ctdbd.state.banS, ctdbd.removedAddresses], [6, PUBLIC_ADDRESSES]);
+    assert.deepEqual([ctdbd.state.banS, ctdbd.removedAddresses, suspended(own)], [6, [], []]);
     assert.equal(ctdbd.lines('fence-no-etcd').length, 1);
     assert.match(ctdbd.lines('fence-no-etcd')[0], /\bnode 2\b/);
     const fenced = () => readFenceReport(ctdbd.process.pid)?.fenced;
@@ -129,9 +132,12 @@ void describe('the fence', { concurrency: 4 }, () => {
 
   test('removes no address that CTDB has never put on a node', async () => {
     await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
-    ctdbd.set({ ...NODE_2_IS_LOST, addressesOn: [-1, -1] });
+    ctdbd.set({ ...SHORT_KEEPALIVE, addressesOn: [-1, -1] });
     ctdbd.run();
-    await ctdbd.until('the ban is renewed', () => ctdbd.state.bans >= 2);
+    await ctdbd.fence();
+    ctdbd.set({ silent: [THIS_NODE] });
+    await ctdbd.until('the node is stopped', () => ctdbd.lines('fence-ctdbd').length > 0);
+    await ctdbd.exit();
     assert.deepEqual(ctdbd.removedAddresses, []);
   });
 
@@ -142,26 +148,64 @@ void describe('the fence', { concurrency: 4 }, () => {
       for address in 10.99.0.7/24 10.99.0.8/24 fd00:99::7/64; do ip address add $address dev lo; done
       "$@"
       cat $setting; ip -oneline address | grep -o '[^ ]*99[^ ]*/'`;
-    const { promise, resolve } = Promise.withResolvers();
+    let stdout;
     const run = async (command, args) => {
-      resolve(
-        runChecked('unshare', ['--map-root-user', '--net', 'sh', '-ec', script, 'sh', command, ...args]),
-      );
-      return { kind: 'exited', code: 0 };
+      const inNamespace = ['--map-root-user', '--net', 'sh', '-ec', script, 'sh'];
+      stdout = await runChecked('unshare', [...inNamespace, command, ...args]);
+      return { kind: 'exited', code: 0, stdout };
     };
-    makeMachine(0, run, assert.fail).removeAddresses([...PUBLIC_ADDRESSES, '10.99.0.9']);
-    assert.equal(await promise, '0\n10.99.0.8/\n');
+    const result = await removeAddresses([...PUBLIC_ADDRESSES, '10.99.0.9'], run);
+    assert.deepEqual(
+      [result, stdout.split('\n').slice(-3)],
+      [{ removed: PUBLIC_ADDRESSES }, ['0', '10.99.0.8/', '']],
+    );
   });
 
-  test('suspends only those sessions', async () => {
-    await using ctdbd = await startNode();
-    const [own, foreign] = [await ctdbd.startSmbd(), await ctdbd.startSmbd('other.tdb.0')];
-    const machine = makeMachine(ctdbd.process.pid, undefined, assert.fail);
-    machine.suspendSessions();
-    await ctdbd.until('the session is suspended', () => processState(own.session) === 'T');
-    const suspended = [own, foreign].flatMap(Object.values).filter((pid) => processState(pid) === 'T');
-    machine.endSessions(false);
-    assert.deepEqual(suspended, [own.session]);
+  // Any other group would have this process in it.
+  for (const [detached, expected] of [
+    [true, ALL_OF_SMBD],
+    [false, ['listener', 'session']],
+  ])
+    test(`suspends only this ctdbd's smbd, ${detached ? 'with' : 'without'} a process group of its own`, async () => {
+      await using ctdbd = await FakeCtdbd.start({});
+      const own = await ctdbd.startSmbd(undefined, { detached });
+      const foreign = await ctdbd.startSmbd('other.tdb.0', { detached });
+      const sessions = new Sessions(ctdbd.process.pid, assert.fail);
+      sessions.suspend();
+      await ctdbd.until('it is suspended', () => suspended(own).length >= expected.length);
+      const before = [suspended(own), suspended(foreign)];
+      sessions.end(false);
+      assert.deepEqual(before, [expected, []]);
+      await ctdbd.until('it goes on', () => !isRunning(own.session) && suspended(own).length === 0);
+      assert.deepEqual([alive(own), alive(foreign)], [['listener', 'notifyd'], ALL_OF_SMBD]);
+    });
+
+  for (const [name, victimsOf] of [
+    ['ctdbd', (ctdbd) => [ctdbd.process.pid]],
+    ['the fence and its shell', (_, fence) => [fence.parentPid, fence.pid]],
+    ['the fence and ctdbd', (ctdbd, fence) => [fence.pid, ctdbd.process.pid]],
+  ])
+    test(`leaves nothing of smbd suspended after a kill of ${name}`, async () => {
+      await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
+      // An address that stays keeps smbd suspended. A stopped node removes none.
+      ctdbd.set({ publicV4: [127, 0, 0, 1] });
+      const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+      ctdbd.run();
+      const fence = await ctdbd.fence();
+      ctdbd.set({ flags: [STOPPED, 0, 0], generation: 1 });
+      await ctdbd.until('the stop has begun', () => ctdbd.lines('fence-inactive').length > 0);
+      await ctdbd.until('smbd is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
+      for (const pid of victimsOf(ctdbd, fence)) process.kill(pid, 'SIGKILL');
+      await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
+      assert.deepEqual(alive(smbd), ['listener', 'notifyd']);
+    });
+
+  test('ends a suspension that an earlier fence has left', async () => {
+    await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
+    const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+    process.kill(-smbd.listener, 'SIGSTOP');
+    ctdbd.run();
+    await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
   });
 
   test("leaves an administrator's ban as it is", async () => {

@@ -18,6 +18,9 @@ const STARTUP_MS = 13_000;
 // From a ban until the first of the databases that a new session needs is frozen.
 const FREEZE_MS = 200;
 
+// CTDB is sure to get this long for the release of the addresses.
+const SURE_RELEASE_MS = 750;
+
 export class ModelNode {
   isAlive = true;
   isHung = false;
@@ -39,6 +42,8 @@ export class ModelNode {
   #awaitsAddresses = false;
   /** That of its last recovery; undefined after a start or a ban. */
   generation = 0;
+  /** The nodes of its last recovery, and those of them that are lmasters. */
+  members;
   vnnMap;
   isRecovering = false;
   ban;
@@ -61,13 +66,21 @@ export class ModelNode {
   #told = [];
   #freezesAtMs = 0;
   #workedAtMs = 0;
+  #wokeAtMs = -Infinity;
+  #wasRecovered = true;
 
   constructor(world, pnn) {
     const { size, random, profile } = world;
     this.#world = world;
     this.pnn = pnn;
-    this.vnnMap = Array.from({ length: size }, (_, each) => each);
-    this.peers = this.vnnMap.map(() => ({ isConnected: true, isHeard: true, missed: 0, sinceMs: -Infinity }));
+    this.members = Array.from({ length: size }, (_, each) => each);
+    this.vnnMap = world.lmastersAmong(this.members);
+    this.peers = this.members.map(() => ({
+      isConnected: true,
+      isHeard: true,
+      missed: 0,
+      sinceMs: -Infinity,
+    }));
     this.#keepaliveAtMs = random.between(0, profile.intervalMs);
     this.keepaliveLimit = profile.limit;
     this.sessions = new ModelSessions(world, this);
@@ -92,9 +105,8 @@ export class ModelNode {
   }
 
   get isFrozen() {
-    return (
-      this.generation === undefined && this.#world.nowMs >= Math.max(this.#freezesAtMs, this.lockedUntilMs)
-    );
+    const isLate = this.#world.nowMs < Math.max(this.#freezesAtMs, this.lockedUntilMs);
+    return this.generation === undefined && !isLate && !this.sessions.locksRecord;
   }
 
   /** Starts the fence anew. */
@@ -102,6 +114,9 @@ export class ModelNode {
     const world = this.#world;
     [this.#fence, this.#reading, this.#local] = [undefined, undefined, []];
     this.#stepAtMs = world.nowMs + delayMs;
+    this.#wasRecovered = true;
+    this.sessions.isListenerKnown = false;
+    if (this.sessions.isSuspended) this.sessions.resume();
   }
 
   #makeFence() {
@@ -110,7 +125,10 @@ export class ModelNode {
       readState: (onState) =>
         this.#local.push(() => {
           this.#told = [this.#flags, this.isRecovering];
-          onState(this.state());
+          const state = this.state();
+          state.isFrozen &&= !this.#wasRecovered; // as the real client asks for it
+          this.#wasRecovered = state.isRecovered;
+          onState(state);
         }),
       checkState: (onAnswer) =>
         this.#local.push(() =>
@@ -123,7 +141,8 @@ export class ModelNode {
             other.send(this.pnn, () => this.#fence === fence && onAnswer(ms));
           }),
         ),
-      callElection: () => this.#local.push(() => world.ignoresCalls || this.recoverd.onBroadcast(undefined)),
+      ...this.electionPort((call) => this.#local.push(call)),
+      flush: () => undefined,
       resign: () => this.#local.push(() => world.ignoresCalls || this.recoverd.resign()),
       send: (to, note) =>
         this.#local.push(() => {
@@ -138,7 +157,9 @@ export class ModelNode {
     const machine = {
       endSessions: (isForced) => this.sessions.end(isForced),
       suspendSessions: () => this.sessions.suspend(),
-      removeAddresses: (addresses) => addresses.length > 0 && (this.#addressesGoAtMs = 0),
+      findListeners: () => (this.sessions.isListenerKnown = world.nowMs >= this.runningAtMs),
+      hasAddress: () => this.hasAddresses,
+      removeAddresses: () => this.#removeAddresses(),
       tcpSettings: () => ({ ...DEFAULT_TCP, ...world.tcp }),
       helpers: () => (this.recoverd.holder === undefined ? [] : [Number(this.recoverd.holder.lock.key)]),
       endHelper: () => this.recoverd.endHolder(),
@@ -160,6 +181,27 @@ export class ModelNode {
     return fence;
   }
 
+  /** @param queue gets each call, for when ctdbd reads it */
+  electionPort(queue) {
+    const send = (to, deliver) =>
+      queue(() => this.#world.ignoresCalls || this.send(to === 'this' ? this.pnn : to, deliver));
+    return {
+      setRecoveryMode: () => send('all', (other) => (other.isRecovering = true)),
+      callElection: (to) => send(to, (other) => other.recoverd.onBroadcast(undefined)),
+      nameLeader: (pnn) => send('this', (own) => own.recoverd.onBroadcast(pnn)),
+    };
+  }
+
+  /** CTDB runs no `releaseip` for an address that is gone. */
+  #removeAddresses() {
+    const { releaseMs } = this.#world;
+    const couldRelease =
+      this.isWorking && !this.isShuttingDown && this.#wokeAtMs < this.sessions.suspendedAtMs;
+    if (this.hasAddresses && couldRelease && releaseMs <= SURE_RELEASE_MS)
+      this.#world.fail(`the fence of node ${this.pnn} removes an address that CTDB would have released`);
+    this.#addressesGoAtMs = 0;
+  }
+
   state() {
     const { nowMs, profile, nodes, hasAddresses, controlTimeoutMs } = this.#world;
     this.#nodeMap ??= this.peers
@@ -175,6 +217,7 @@ export class ModelNode {
       hasEverRecovered: this.runningAtMs < Infinity,
       runState: this.isShuttingDown ? 'shutdown' : nowMs >= this.runningAtMs ? 'running' : 'starting',
       banS: this.ban?.seconds ?? 0,
+      clients: nowMs >= this.runningAtMs ? 5 : 2,
       mayLead: this.recoverd.mayLead,
       isStopped: this.isStopped,
       isUnhealthy: this.isUnhealthy,
@@ -240,8 +283,13 @@ export class ModelNode {
     this.#addressesGoAtMs = Math.min(this.#addressesGoAtMs, nowMs + releaseMs);
   }
 
-  recover(generation, vnnMap) {
-    Object.assign(this, { generation, vnnMap, isRecovering: false });
+  recover(generation, members) {
+    Object.assign(this, {
+      generation,
+      members,
+      vnnMap: this.#world.lmastersAmong(members),
+      isRecovering: false,
+    });
     this.#awaitsAddresses = true;
     this.runningAtMs = Math.min(this.runningAtMs, this.#world.nowMs + STARTUP_MS);
   }
@@ -265,14 +313,14 @@ export class ModelNode {
   }
 
   /** The fence and the holder are processes of their own, and run while ctdbd hangs. */
-  tickProcesses() {
+  tickProcesses(ms) {
     const { nowMs, etcd } = this.#world;
     if (this.isPaused) {
       this.#stepAtMs = nowMs;
       return;
     }
     this.recoverd.tickHolder();
-    this.sessions.tick();
+    this.sessions.tick(ms);
     if (nowMs < this.#stepAtMs) return;
     this.#stepAtMs += STEP_MS;
     this.#fence ??= this.#makeFence();
@@ -298,6 +346,7 @@ export class ModelNode {
   tickDaemon() {
     const world = this.#world;
     const { nowMs, profile } = world;
+    if (nowMs - this.#workedAtMs > FREEZE_MS) this.#wokeAtMs = nowMs;
     this.#workedAtMs = nowMs;
     if (nowMs >= this.#keepaliveAtMs) {
       this.#keepaliveAtMs = nowMs + profile.intervalMs;

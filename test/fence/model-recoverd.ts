@@ -1,5 +1,6 @@
 /** CTDB's recovery daemon and its holder: broadcasts, elections and recoveries, as in Samba's ctdb/server/ctdb_recoverd.c. */
 import { marginMsOf } from '../../src/config/timing.ts';
+import { LeadKeeper } from '../../src/election/lead-keeper.ts';
 import { isLoneStart, loneWaitMs } from '../../src/election/lone-start.ts';
 import { addressOf } from './doubles.ts';
 
@@ -11,11 +12,17 @@ const RECOVERY_MS = 250;
 // An assumption of docs/design/proofs.md: no recovery thaws a node sooner than this after it has connected.
 const JOIN_MS = 1_250;
 
+// RecoverTimeout: for how long the recovery daemon waits for a node's answer.
+const CONTROL_MS = 30_000;
+
+// For how long a recovery daemon may have the lock and follow another leader.
+const FOLLOWS_MS = 2_000;
+
 export class ModelRecoverd {
   mayLead = true;
   /** The node that it takes for the leader. */
   leader;
-  /** `{ lock, renewedAtMs }` */
+  /** `{ lock, renewedAtMs, keeper, endClaim }` */
   holder;
   #world;
   #node;
@@ -25,8 +32,9 @@ export class ModelRecoverd {
   #recoversAtMs;
   #members;
   #hasLostLock = false;
-  /** The holder has released the lock, and calls an election. */
-  #isCalling = false;
+  /** What the holder has sent to ctdbd. */
+  #calls = [];
+  #ledAtMs;
   /** Since when each attempt has found the lock free. */
   #freeSinceMs;
   #isInactive = [];
@@ -57,10 +65,20 @@ export class ModelRecoverd {
       !this.#isRash()
     ) {
       const lock = etcd.take(isNameless ? undefined : addressOf(node.pnn), nowMs);
-      this.holder = lock && { lock, renewedAtMs: nowMs };
-      if (lock) this.#world.note(`node ${node.pnn} takes the lock`);
+      if (lock) this.#hold(lock);
     }
-    if (this.holder !== undefined) [this.leader, this.#hasLostLock] = [node.pnn, false];
+  }
+
+  /** Up to CTDB 4.20, only the taking of the lock makes a recovery daemon lead. An election leaves a holder as it is. */
+  #hold(lock) {
+    const [world, node] = [this.#world, this.#node];
+    const keeper = new LeadKeeper(
+      node.electionPort((call) => this.#calls.push(call)),
+      () => world.nowMs,
+    );
+    this.holder = { lock, renewedAtMs: world.nowMs, keeper, endClaim: keeper.onHeld(node.pnn, () => true) };
+    [this.leader, this.#hasLostLock, this.#ledAtMs] = [node.pnn, false, world.nowMs];
+    world.note(`node ${node.pnn} takes the lock`);
   }
 
   /** An assumption of docs/design/proofs.md: a ctdbd that starts never had the connection that a silent node relies on. */
@@ -82,8 +100,11 @@ export class ModelRecoverd {
   endHolder(isKilled = false) {
     const { etcd } = this.#world;
     if (this.holder === undefined) return;
-    if (!isKilled && this.#node.reachesEtcd && etcd.hasQuorum && etcd.lock === this.holder.lock)
-      [etcd.lock, this.#isCalling] = [undefined, !this.#world.ignoresCalls];
+    this.holder.endClaim();
+    if (!isKilled && this.#node.reachesEtcd && etcd.hasQuorum && etcd.lock === this.holder.lock) {
+      etcd.lock = undefined;
+      if (this.#node.isWorking) this.holder.keeper.onReleased();
+    }
     this.holder = undefined;
     this.#hasLostLock = true;
     this.#world.note(`node ${this.#node.pnn} has lost the lock`);
@@ -106,6 +127,7 @@ export class ModelRecoverd {
     this.#heardAtMs = this.#world.nowMs;
     if (pnn === undefined) this.take();
     else this.leader = pnn;
+    this.holder?.keeper.onLeader(pnn);
   }
 
   #broadcast(pnn) {
@@ -126,6 +148,8 @@ export class ModelRecoverd {
     const { nowMs, profile } = this.#world;
     const node = this.#node;
     const { isInactive } = node;
+    for (const call of this.#calls.splice(0)) call();
+    this.#checkLead();
     if (nowMs >= this.#broadcastAtMs) {
       this.#broadcastAtMs = nowMs + BROADCAST_MS;
       if (isInactive || !this.mayLead) {
@@ -134,13 +158,17 @@ export class ModelRecoverd {
         this.#hasLostLock = false;
       } else if (this.leader === node.pnn && this.#awaited === undefined) this.#broadcast(node.pnn);
     }
-    if (this.#isCalling) this.#broadcast(undefined);
-    this.#isCalling = false;
     if (isInactive || this.holder === undefined) this.#recoversAtMs = undefined;
     if (this.#awaited !== undefined) this.#goOnWithElection();
     else if (isInactive) this.#heardAtMs = Math.max(this.#heardAtMs, nowMs - profile.leaderTimeoutMs + 1_000);
     else if (this.#hasLostLock || nowMs - this.#heardAtMs >= profile.leaderTimeoutMs) this.#startElection();
     else if (this.leader === node.pnn && this.holder !== undefined) this.#recover();
+  }
+
+  #checkLead() {
+    const [world, { pnn }] = [this.#world, this.#node];
+    if (this.holder === undefined || this.leader === pnn || world.ignoresCalls) this.#ledAtMs = world.nowMs;
+    if (world.nowMs - this.#ledAtMs > FOLLOWS_MS) world.fail(`node ${pnn} has the lock and does not lead`);
   }
 
   #startElection() {
@@ -154,13 +182,13 @@ export class ModelRecoverd {
       });
   }
 
-  /** The election waits for silent nodes, and fails when one of them is given up. */
+  /** The election waits for silent nodes, and fails when one of them is given up or the time is over. */
   #goOnWithElection() {
     const world = this.#world;
     const node = this.#node;
     const awaited = [...this.#awaited];
     const isOver = (pnn) => !node.peers[pnn].isConnected || node.peers[pnn].sinceMs > this.#awaitedAtMs;
-    if (!awaited.every(isOver)) return;
+    if (!awaited.every(isOver) && world.nowMs - this.#awaitedAtMs < CONTROL_MS) return;
     this.#awaited = undefined;
     this.#heardAtMs = world.nowMs;
     if (awaited.length === 0) this.#broadcast(undefined);
@@ -178,8 +206,8 @@ export class ModelRecoverd {
     // A node that is banned meanwhile stays in the recovery, and is thawed by it.
     if (this.#recoversAtMs === undefined) this.#members = this.#active();
     const active = this.#members;
-    const isNeeded =
-      active.length !== vnnMap.length || active.some((one) => one.isRecovering || !vnnMap.includes(one.pnn));
+    const lmasters = world.lmastersAmong(active.map((one) => one.pnn));
+    const isNeeded = String(lmasters) !== String(vnnMap) || active.some((one) => one.isRecovering);
     const answers = (one) =>
       one.pnn === pnn ||
       (one.isWorking &&

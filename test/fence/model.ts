@@ -13,6 +13,9 @@ const DIAL_MS = 1_000;
 // A connection that is back sooner may not be noticed ("What remains" in docs/limits.md).
 const AWAY_MS = 375;
 
+// CTDB gets one second to release the addresses, also when the other nodes have taken them over.
+const RELEASE_MS = 1_250;
+
 export class Violation extends Error {}
 
 export class Model {
@@ -23,6 +26,14 @@ export class Model {
 
   hasAddresses = true;
   cachesWrites = false;
+  /** A session has locked a record when it is suspended. */
+  locksRecords = false;
+  /** smbd's listener is PID 1 of a container. */
+  isListenerInit = false;
+  /** For how long the fence has to search for a listener that it does not know. */
+  searchMs = 0;
+  /** The number of a node with `lmaster capability = false`. */
+  noLmaster;
   /** CTDB ignores the messages that only save time. */
   ignoresCalls = false;
   /** The holder's record names no node, as that of an earlier release may not. */
@@ -66,6 +77,10 @@ export class Model {
 
   fail(text) {
     throw new Violation(`${text}, at ${this.nowMs / 1_000} s`);
+  }
+
+  lmastersAmong(pnns) {
+    return pnns.filter((pnn) => pnn !== this.noLmaster);
   }
 
   onStop({ pnn }) {
@@ -116,7 +131,7 @@ export class Model {
   #tick() {
     this.nowMs += TICK_MS;
     this.etcd.tick(this.nowMs);
-    for (const node of this.nodes) if (node.isAlive) node.tickProcesses();
+    for (const node of this.nodes) if (node.isAlive) node.tickProcesses(TICK_MS);
     this.#deliver();
     for (const node of this.nodes) if (node.isWorking) node.tickDaemon();
     for (const node of this.nodes) if (node.isWorking) this.#connect(node);
@@ -180,7 +195,7 @@ export class Model {
     const isTimedOut = one.isWorking && nowMs - this.#silentSinceMs(one, other) >= this.controlTimeoutMs;
     // A session that begins on an inactive node before its databases are frozen is in "What remains".
     const isLate = other.isInactive && other.sessions.sinceMs >= other.inactiveAtMs;
-    const isLeftOut = one.generation !== undefined && !one.vnnMap.includes(other.pnn) && !isLate;
+    const isLeftOut = one.generation !== undefined && !one.members.includes(other.pnn) && !isLate;
     if (other.sessions.areOpen && (isGivenUp || isTimedOut || isLeftOut)) this.#grantedAtMs[pair] = nowMs;
     // A new connection does not close a file that was granted twice.
     const isGrantedTwice = Math.max(one.sessions.sinceMs, other.sessions.sinceMs) <= this.#grantedAtMs[pair];
@@ -189,10 +204,10 @@ export class Model {
     // Addresses move only after a recovery without their node.
     if (
       isGivenUp &&
-      !one.vnnMap.includes(other.pnn) &&
+      !one.members.includes(other.pnn) &&
       other.hasAddresses &&
       !other.isPaused &&
-      nowMs > this.excusedUntilMs
+      nowMs > Math.max(this.excusedUntilMs, other.sessions.suspendedAtMs + RELEASE_MS)
     )
       if (other.isHung || other.ban !== undefined) this.fail(`node ${other.pnn} keeps its addresses`);
   }

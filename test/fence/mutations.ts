@@ -1,21 +1,11 @@
 /** Mistakes in the fence that the model has to find. Each replaces one place of the source as it is loaded. */
 const inFile = (name) => (title, find, replace) => ({ title, file: `src/fence/${name}.ts`, find, replace });
-const [rule, situation, facts, observer, link, stop, loop, timing, lockWatch, leaderCare] = [
-  ...[
-    'rule',
-    'situation',
-    'facts',
-    'observer',
-    'link',
-    'stop',
-    'loop',
-    'timing',
-    'lock-watch',
-    'leader-care',
-  ],
-].map(inFile);
-
+const [rule, situation, facts, observer, link] = ['rule', 'situation', 'facts', 'observer', 'link'].map(
+  inFile,
+);
+const [loop, timing, lockWatch, leaderCare] = ['loop', 'timing', 'lock-watch', 'leader-care'].map(inFile);
 const [resets, stepDown, leadership] = ['resets', 'step-down', 'leadership'].map(inFile);
+const [phases, ban] = ['stop/phases', 'stop/ban'].map(inFile);
 const inSource = (path, ...rest) => ({ ...rule(...rest), file: `src/${path}.ts` });
 const tcp = (...rest) => inSource('ctdb/tcp-settings', ...rest);
 
@@ -102,39 +92,67 @@ export const MUTATIONS = [
     "(mayBan && this.#hasCause)) return 'inactive';",
     "false) return 'inactive'; else if (isRecovered) return 'serving';",
   ),
-  stop('a ban is not renewed', 'now() - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2', 'false'),
-  stop('a ban may expire before the databases are frozen', '(banS === BAN_S && !isFrozen)', 'false'),
-  stop("an administrator's ban is replaced", 'banS > BAN_S', 'false'),
-  stop(
+  ban('a ban is not renewed', 'nowMs - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2', 'false'),
+  ban('a ban may expire before the databases are frozen', '(banS === BAN_S && !isFrozen)', 'false'),
+  ban("an administrator's ban is replaced", 'banS > BAN_S', 'false'),
+  phases(
     'sessions are killed only once',
-    "this.#phase === 'serving' || (this.#phase === 'frozen' && state.isFrozen)",
+    "if (!state.isFrozen) return [FREEZING, 'end'];",
+    "if (!state.isFrozen) return [{ name: 'frozen', isFlagged: true }];",
+  ),
+  ban('a ban that a recovery has thawed is only renewed', 'if (isThawed) this.#daemon.ban(pnn, 0);', ''),
+  phases('a fenced node keeps its addresses until CTDB has released them', "? ['remove'] : []", '? [] : []'),
+  phases(
+    'a cause that has ended leaves the addresses to CTDB',
+    '|| nowMs >= phase.removeAtMs',
+    '|| hasCause && nowMs >= phase.removeAtMs',
+  ),
+  phases('the fence removes the addresses itself', 'nowMs >= phase.removeAtMs - STEP_MS / 2', 'true'),
+  phases('the sessions are ended before their addresses are gone', 'return waits ?', 'return false ?'),
+  phases('smbd stays suspended while an address stays', 'nowMs - phase.sinceMs < limitMs', 'true'),
+  phases(
+    'a session that has locked a record stays suspended',
+    'step.isFrozen && !phase.cachesWrites',
     'true',
   ),
-  stop('a ban that a recovery has thawed is only renewed', 'if (isThawed) daemon.ban(pnn, 0);', ''),
-  stop(
-    'a fenced node keeps its addresses until CTDB has released them',
-    'machine.removeAddresses(addresses);',
-    'machine.removeAddresses = () => undefined;',
+  phases(
+    'a session that begins during the suspension goes on',
+    "return [phase, 'suspend'];",
+    'return [phase];',
   ),
+  phases(
+    'a node with suspended cached writes is not banned',
+    "(phase.name === 'suspended' && phase.cachesWrites)",
+    'false',
+  ),
+  phases('a short ban by others expires during the suspension', ' || delaysFreeze', ''),
+  loop('the first signal comes after a search', 'state.clients > this.#clients', 'false'),
+  loop(
+    'an smbd that starts later is not looked for',
+    'this.#clients = state.clients;',
+    'this.#clients = Infinity;',
+  ),
+  inSource('ctdb/force-election', 'an election sets no recovery mode', 'daemon.setRecoveryMode();', ''),
+  inSource('election/lead-keeper', 'a late broadcast is believed', 'if (claim.isClaiming())', 'if (false)'),
   leadership(
     'a holder of a moment counts as the last leader',
     'pnn !== undefined && isKnownThere',
     'pnn !== undefined',
   ),
-  stop('a frozen node is taken to have stayed so', 'isFlagged && !this.#wasFlagged', 'false'),
+  phases('a frozen node is taken to have stayed so', '(phase.isFlagged || !isFlagged)', 'true'),
   observer('a hung ctdbd reaches all nodes', 'needsPing && this.#pingedAtMs < this.#askedAtMs', 'false'),
-  stop('a fenced node recovers as soon as it has the lock', 'daemon.deferRecovery(DEFER_S);', ''),
+  ban('a fenced node recovers as soon as it has the lock', 'this.#daemon.deferRecovery(DEFER_S);', ''),
   leaderCare('the holder of a hung ctdbd is not ended', '&& !this.#hasReleased', '&& false'),
   timing('the holder of a hung ctdbd is ended late', 'RELEASE_AHEAD_MS = 1_500', 'RELEASE_AHEAD_MS = -1_000'),
-  stop('a session that caches writes is killed', 'this.#endedAtMs - this.#drainFromMs >= DRAIN_MS', 'true'),
-  stop('a ban ends while a session drains', " || this.#phase === 'draining'", ''),
+  phases('a session that caches writes is killed', 'nowMs >= phase.killAtMs', 'true'),
+  phases('a ban ends while a session drains', "hasCache = phase.name === 'draining' ||", 'hasCache ='),
   rule('a stop or a ban by others is no cause', 's.isNewlyInactive', 'false'),
   observer(
     'a stop is noticed only with the next reading',
     'hasChanged || this.#needsState',
     'this.#needsState',
   ),
-  stop('a stopped node stays thawed', 'this.isFenced && state.isStopped && state.isRecovered', 'false'),
+  phases('a stopped node stays thawed', 'state.isStopped && state.isRecovered', 'false'),
   observer(
     'a new fence forgets a stop',
     'banS > 0 || (hasEverRecovered && !isRecovered)',

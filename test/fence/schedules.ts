@@ -20,9 +20,11 @@ function modelOf(seed, isTracing, given = {}) {
   const profile = random.chance(0.25) ? 'default' : 'fast';
   const site = {
     hasAddresses: random.chance(0.7),
-    releaseMs: random.pick([0, 0, 1_500, 12_000]),
+    releaseMs: random.pick([0, 750, 1_500, 12_000]),
     cachesWrites: random.chance(0.2),
     ignoresCalls: random.chance(0.25),
+    locksRecords: random.chance(0.2),
+    isListenerInit: random.chance(0.1),
     ...given.site,
   };
   const options = { size, profile, leader: random.integer(0, size - 1), seed: random.bits(), ...given, site };
@@ -239,6 +241,44 @@ const DEPARTURES = {
     }
     return [node.pnn];
   },
+  'a node with thousands of processes is stopped, some time after a start': {
+    site: () => ({ searchMs: 1_750 }),
+    play: (model, node) => {
+      model.kill(node, true);
+      node.boot();
+      model.run(BACK_MS, () => serves(node) && !node.isRecovering);
+      model.run(3_000);
+      node.setStopped(true);
+      return [node.pnn];
+    },
+  },
+  'a leader that is no lmaster is stopped, shut down or killed': {
+    site: () => ({ noLmaster: 0 }),
+    leader: 0,
+    play: (model) => {
+      const leader = leaderOf(model);
+      const way = model.random.pick(['stop', 'shutdown', 'kill']);
+      if (way === 'shutdown') {
+        leader.recoverd.resign();
+        model.run(STEP_MS);
+      }
+      if (way === 'stop') leader.setStopped(true);
+      else model.kill(leader, true);
+      const isLeftOut = () => othersOf(model, leader).every(({ members }) => !members.includes(leader.pnn));
+      if (!model.run(30_000, isLeftOut))
+        model.fail('no recovery takes the records of the former leader over');
+      return [leader.pnn];
+    },
+  },
+  'the leader stalls, and its last broadcast arrives after the election': (model) => {
+    const leader = leaderOf(model);
+    const isReplaced = () => othersOf(model, leader).includes(leaderOf(model));
+    isolate(model, leader);
+    leader.reachesEtcd = false;
+    model.run(model.deadMs, isReplaced);
+    model.heal();
+    return allOf(model);
+  },
   'a node is banned by others': (model, node) => {
     node.setBan(model.random.pick([3, 20, 60]));
     return [node.pnn];
@@ -410,7 +450,10 @@ const DEPARTURES = {
 const playOneOf = (faults) => (seed, isTracing) => {
   const random = new Random(seed + 1);
   const [name, fault] = random.pick(Object.entries(faults));
-  const model = modelOf(seed, isTracing, { site: fault.site?.(random) });
+  const model = modelOf(seed, isTracing, {
+    site: fault.site?.(random),
+    ...('leader' in fault && { leader: fault.leader }),
+  });
   const node = model.random.pick(model.nodes);
   model.note(`${name}: node ${node.pnn}`);
   const mayStop = (fault.play ?? fault)(model, node) ?? [];

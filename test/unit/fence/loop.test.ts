@@ -17,6 +17,8 @@ const without = (lost) =>
  * @param stateAt the changes to ctdbd's state at a time; undefined while ctdbd hangs
  * @param tcp the changes to the kernel's settings
  * @param onRead called with the time of each reading of the whole state
+ * @param releaseMs from the suspension until CTDB has released the addresses
+ * @param silentFromMs from then on, the other nodes answer no ping
  * @param at called before each step
  */
 function run({
@@ -26,11 +28,13 @@ function run({
   isEnabled = true,
   isLockFree = false,
   helpers = [],
+  releaseMs = 0,
+  silentFromMs = Infinity,
   tcp = {},
   onRead,
 }) {
   let nowMs = 0;
-  let onView, told;
+  let onView, told, goneAtMs;
   const [actions, reports, owed, reads] = [[], [], [], []];
   const ignore = () => undefined;
   const note = (action) => () => void actions.push([nowMs, action]);
@@ -42,17 +46,27 @@ function run({
     daemon: {
       readState: (on) => (onRead?.(nowMs), owed.push((state) => on((told = state)))),
       checkState: (on) => owed.push((state) => on(!isDeepStrictEqual(state, told))),
-      ping: (_, on) => owed.push(() => on(Infinity)),
+      ping: (_, on) => nowMs < silentFromMs && owed.push(() => on(Infinity)),
       ban: note('ban'),
       resign: note('resign'),
+      setRecoveryMode: note('recovery mode'),
       callElection: note('election'),
+      flush: ignore,
       announceAddresses: note('announce'),
       deferRecovery: ignore,
       send: ignore,
     },
     machine: {
-      suspendSessions: note('suspend'),
-      removeAddresses: note('remove'),
+      findListeners: ignore,
+      suspendSessions: () => {
+        if (goneAtMs === undefined) note('suspend')();
+        goneAtMs ??= nowMs + releaseMs;
+      },
+      hasAddress: () => nowMs < goneAtMs,
+      removeAddresses: () => {
+        note('remove')();
+        goneAtMs = nowMs;
+      },
       endSessions: note('kill'),
       helpers: () => helpers,
       endHelper: ignore,
@@ -79,10 +93,10 @@ const hangsAfterFirstAnswer = (atMs) => (atMs === 0 ? {} : undefined);
 const leads = (pnn, untilMs) => (atMs, fence) => atMs > 0 && atMs < untilMs && fence.onLeader(pnn);
 
 test('the sessions of a hung ctdbd stop at once, and are killed when its addresses have had a step to go', () => {
-  assert.deepEqual(run({ ms: 5_000, stateAt: hangsAfterFirstAnswer }).actions, [
+  assert.deepEqual(run({ ms: 4_750, stateAt: hangsAfterFirstAnswer, releaseMs: Infinity }).actions, [
     [4_250, 'suspend'],
-    [4_250, 'remove'],
     [4_250, 'ban'],
+    [4_250, 'remove'],
     [4_250, 'fence-ctdbd'],
     [4_500, 'kill'],
   ]);
@@ -94,7 +108,8 @@ test('no session stays suspended when ctdbd wakes before that step', () => {
 });
 
 test('the sessions of a ctdbd that has never answered are killed at once, and the log says that its addresses stay', () => {
-  assert.deepEqual(run({ ms: 5_000, stateAt: () => undefined }).actions, [
+  assert.deepEqual(run({ ms: 4_250, stateAt: () => undefined }).actions, [
+    [4_000, 'suspend'],
     [4_000, 'kill'],
     [4_000, 'fence-ctdbd'],
     [4_000, 'fence-failed'],
@@ -111,11 +126,11 @@ for (const [name, changes] of [
     stateAt: (atMs) => (atMs < 1_250 ? {} : { ...INACTIVE, ...changes }),
   };
 
-  test(`a leader that others have ${name} ends its sessions within a step and resigns, but does not count as fenced`, () => {
+  test(`a leader that others have ${name} suspends its sessions within a step and resigns, but does not count as fenced`, () => {
     const { actions, reports } = run(scene);
     assert.deepEqual(
       new Set(actions.map(String)),
-      new Set(['1250,resign', '1250,kill', '1250,fence-inactive']),
+      new Set(['1250,resign', '1250,suspend', '1250,fence-inactive', '1500,kill']),
     );
     assert.deepEqual(reports, [{ fenced: undefined }]);
   });
@@ -125,12 +140,40 @@ for (const [name, changes] of [
   });
 }
 
+/** The first time of `ban`, `remove` and `kill`, from the suspension. */
+function stopOf(scene) {
+  const { timesOf } = run({ ms: 40_000, ...scene });
+  return ['ban', 'remove', 'kill'].map((action) => timesOf(action)[0] - timesOf('suspend')[0]);
+}
+
+const NEVER = NaN;
+const RESET = {
+  stateAt: () => ({}),
+  at: (atMs, fence) => atMs === 1_250 && fence.onNote({ kind: 'reset', pnn: 1, rank: 5, agoMs: 0 }),
+};
+const cutOff = (changes) => ({ stateAt: () => changes, silentFromMs: 2_000 });
+const stopped = (isFrozen) => ({
+  stateAt: (atMs) => (atMs < 1_250 ? {} : { ...INACTIVE, isStopped: true, isFrozen }),
+});
+
+for (const [name, scene, releaseMs, expected] of [
+  ['CTDB releases the addresses of a node that is cut off', cutOff({}), 750, [0, NEVER, 750]],
+  ['the fence removes those that the others can take over', cutOff({}), Infinity, [0, 1_500, 1_750]],
+  ['that is later with the default keepalive', cutOff({ deadMs: 25_000 }), Infinity, [0, 3_000, 3_250]],
+  ['after a reset CTDB gets one second', RESET, Infinity, [0, 1_000, 1_250]],
+  ['the addresses of a stopped node are left to CTDB', stopped(true), 6_000, [NEVER, NEVER, 6_000]],
+  ['its sessions end although an address stays', stopped(true), Infinity, [NEVER, NEVER, 10_000]],
+  ['they end sooner if they keep a database from freezing', stopped(false), Infinity, [NEVER, NEVER, 3_500]],
+])
+  test(`in a stop: ${name}`, () => assert.deepEqual(stopOf({ ...scene, releaseMs }), expected));
+
+test('smbd goes on when the connection to ctdbd ends during the suspension', () => {
+  const at = (atMs, fence) => atMs === 2_000 && fence.close();
+  assert.deepEqual(stopOf({ ...stopped(true), at, releaseMs: Infinity }), [NEVER, NEVER, 750]);
+});
+
 test('the ban follows its cause at once, also if ctdbd owes another answer then', () => {
-  const { timesOf } = run({
-    ms: 2_000,
-    stateAt: () => ({}),
-    at: (atMs, fence) => atMs === 1_250 && fence.onNote({ kind: 'reset', pnn: 1, rank: 5, agoMs: 0 }),
-  });
+  const { timesOf } = run({ ms: 2_000, ...RESET });
   assert.deepEqual([timesOf('fence-reset'), timesOf('ban')[0]], [[1_250], 1_250]);
 });
 
@@ -213,15 +256,20 @@ test('after a node is retired, ctdbd is asked as seldom as before its loss', () 
   assert.deepEqual([countFrom(1_000), countFrom(20_000)], [4, 4]);
 });
 
-test('the election is called once, when the leader is lost and the lock is free', () => {
+test('the election is called once, after recovery mode is set, when the leader is lost and the lock is free', () => {
   const electionsOf = (lost, isLockFree) =>
     run({
       ms: 4_000,
       isLockFree,
       at: leads(2, 1_000),
       stateAt: (atMs) => (atMs < 1_000 ? {} : { nodes: without(lost) }),
-    }).timesOf('election');
-  assert.deepEqual([electionsOf(2, true), electionsOf(2, false), electionsOf(1, true)], [[1_000], [], []]);
+    })
+      .actions.filter(([, action]) => ['recovery mode', 'election'].includes(action))
+      .map(String);
+  assert.deepEqual(
+    [electionsOf(2, true), electionsOf(2, false), electionsOf(1, true)],
+    [['1000,recovery mode', '1000,election'], [], []],
+  );
 });
 
 test('after a recovery the addresses are announced, unless the node is fenced', () => {

@@ -1,0 +1,60 @@
+/** Keeps this node out of CTDB's recoveries. A ban freezes its databases, and makes CTDB release its addresses. */
+import type { Daemon, DaemonState } from '../../ctdb/socket/control-port.ts';
+import { BAN_S, ETCD_TIMEOUT_MS, RENEW_MS, STEP_MS } from '../timing.ts';
+
+// Longer than a fence on the other side can overlook that this node has taken the lock, also just before the next renewal.
+const DEFER_S = Math.ceil((ETCD_TIMEOUT_MS + RENEW_MS + 3 * STEP_MS) / 1_000);
+
+export type BanPort = Pick<Daemon, 'ban' | 'deferRecovery'>;
+
+export class Ban {
+  readonly #daemon: BanPort;
+  readonly #now: () => number;
+  #isQueued = false;
+  #bannedAtMs = -Infinity;
+  #deferredAtMs = -Infinity;
+
+  constructor(daemon: BanPort, now: () => number) {
+    this.#daemon = daemon;
+    this.#now = now;
+  }
+
+  /** The ban was sent to a ctdbd that hangs. Its next state was asked for earlier, and does not show the ban. */
+  get isQueued(): boolean {
+    return this.#isQueued;
+  }
+
+  /** Call it with each state of ctdbd, at once: a ban replaces any other, so it has to be based on the present one. */
+  onState(state: DaemonState, isNeeded: boolean): void {
+    const { pnn, banS, isFrozen } = state;
+    const nowMs = this.#now();
+    this.#isQueued = false;
+    // If a ban expires before the databases are frozen, CTDB bans the node for 300 s (samba, ctdb/server/ctdb_banning.c).
+    // A stopped node is banned too, because `ctdb continue` can come at any moment.
+    const isWanted = (isNeeded && state.runState !== 'shutdown') || (banS === BAN_S && !isFrozen);
+    const isForeign = banS > BAN_S;
+    // A recovery that began before the ban still thaws the node, and only a new ban freezes it again.
+    const isThawed = banS === BAN_S && state.isRecovered;
+    const needsRenewal = banS === 0 || isThawed || nowMs - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2;
+    if (!isWanted || !state.mayBan || isForeign || !needsRenewal) return;
+    if (isThawed) this.#daemon.ban(pnn, 0);
+    this.#bannedAtMs = nowMs;
+    this.#daemon.ban(pnn, BAN_S);
+  }
+
+  /** For a ctdbd that hangs, with its last state. It finds the ban when it wakes. */
+  queue(state: DaemonState): void {
+    this.onState(state, true);
+    this.#isQueued = true;
+  }
+
+  /**
+   * A fenced node has to be able to take a free lock, because the lost nodes may be dead. If they are not, their fences need
+   * time to see the new holder before this node serves.
+   */
+  deferRecovery(): void {
+    if (this.#now() - this.#deferredAtMs < RENEW_MS) return;
+    this.#deferredAtMs = this.#now();
+    this.#daemon.deferRecovery(DEFER_S);
+  }
+}

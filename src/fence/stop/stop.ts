@@ -1,0 +1,80 @@
+/** Stops this node, and keeps it fenced until a recovery takes it back. It only carries out what `phases.ts` decides. */
+import type { DaemonState } from '../../ctdb/socket/control-port.ts';
+import type { Machine } from '../machine.ts';
+import { Ban, type BanPort } from './ban.ts';
+import { type Action, type Event, needsBan, type Phase, SERVING, type Step, transition } from './phases.ts';
+
+interface Tools {
+  readonly daemon: BanPort;
+  readonly machine: Pick<Machine, 'suspendSessions' | 'endSessions' | 'hasAddress' | 'removeAddresses'>;
+  readonly now: () => number;
+}
+
+export class Stop {
+  readonly #tools: Tools;
+  readonly #ban: Ban;
+  #phase = SERVING;
+  /** Undefined until ctdbd has answered once. */
+  #state: DaemonState | undefined;
+
+  constructor(tools: Tools) {
+    this.#tools = tools;
+    this.#ban = new Ban(tools.daemon, tools.now);
+  }
+
+  get phase(): Phase['name'] {
+    return this.#phase.name;
+  }
+
+  /** From `begin` until a recovery has taken the node back. */
+  get isFenced(): boolean {
+    return this.phase !== 'serving';
+  }
+
+  begin(releaseMs: number): void {
+    this.#on({ kind: 'begin', releaseMs });
+  }
+
+  /** Call it every `STEP_MS`. */
+  step(step: Step): void {
+    const { hasCause, isCtdbdHung } = step;
+    const state = this.#state;
+    if (!hasCause && this.phase !== 'suspended') return;
+    const isNewHang = hasCause && isCtdbdHung && state !== undefined && !this.#ban.isQueued;
+    if (isNewHang) this.#ban.queue(state);
+    // A hung ctdbd does not release the addresses on a device without a carrier either, which `hasAddress` does not see.
+    const addresses = state?.publicAddresses ?? [];
+    const hasAddress = addresses.length > 0 && (isNewHang || this.#tools.machine.hasAddress(addresses));
+    this.#on({ ...step, kind: 'step', hasAddress, isFrozen: state?.isFrozen === true });
+  }
+
+  /** Call it with each state of ctdbd, at once. */
+  onState(state: DaemonState, hasCause: boolean): void {
+    this.#state = state;
+    const isNeeded = needsBan(this.#phase, state, hasCause);
+    const isBanAhead = isNeeded || this.#ban.isQueued;
+    this.#ban.onState(state, isNeeded);
+    this.#on({ kind: 'state', state, hasCause, isBanAhead });
+  }
+
+  deferRecovery(): void {
+    if (this.isFenced) this.#ban.deferRecovery();
+  }
+
+  close(): void {
+    this.#on({ kind: 'close' });
+  }
+
+  #on(event: Event): void {
+    const [phase, ...actions] = transition(this.#phase, event, this.#tools.now());
+    this.#phase = phase;
+    for (const action of actions) this.#carryOut(action);
+  }
+
+  #carryOut(action: Action): void {
+    const { machine } = this.#tools;
+    if (action === 'remove') machine.removeAddresses(this.#state?.publicAddresses ?? []);
+    else if (action === 'suspend') this.#on({ kind: 'sessions', cachesWrites: machine.suspendSessions() });
+    else this.#on({ kind: 'sessions', cachesWrites: machine.endSessions(action === 'kill') });
+  }
+}
