@@ -1,21 +1,10 @@
 // Nodes come and go, by the recipes of docs/jobs.md.
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
-import { waitFor } from '../support/wait.ts';
-import { listOf, PUBLIC_ADDRESS, setUp, Site } from './site.ts';
-
-// Writes numbered records until /root/stop exists, and notes when each was acknowledged.
-const WRITER = `for ((n = 1; ; n++)); do
-  [ ! -e /root/stop ] || exit 0
-  echo $n >/root/record
-  until timeout 10 smbclient //${PUBLIC_ADDRESS}/files -U alice%secret -c "put /root/record $n"; do sleep 0.2; done
-  echo $n $(date +%s%3N) >>/root/acknowledged
-  sleep 0.5
-done`;
+import { listOf, setUp, Site } from './site.ts';
+import { Writer } from './writer.ts';
 
 const namesOf = ({ nodes }) => nodes.map(({ name }) => name).sort();
 
@@ -35,45 +24,19 @@ async function change(t, site, recipe, subject, list) {
 before(() => runChecked('mount', ['--make-shared', '/run']));
 
 describe('while a client writes', () => {
-  let site;
-  const acknowledged = () => {
-    const path = join(site.admin.root, 'root/acknowledged');
-    const lines = existsSync(path) ? (readFileSync(path, 'utf8').match(/^\d+ \d+\n/gm) ?? []) : [];
-    return lines.map((line) => line.split(' ').map(Number));
-  };
-
-  /** Runs `action` between two records of the client, and tells of its longest pause. */
-  async function whileWriting(t, action) {
-    const next = async () => {
-      const count = acknowledged().length;
-      await waitFor('the client writes', () => acknowledged().length > count, {
-        withinMs: 120_000,
-        everyMs: 200,
-      });
-      return count;
-    };
-    const first = await next();
-    await action();
-    await next();
-    const times = acknowledged()
-      .slice(first)
-      .map(([, atMs]) => atMs);
-    const pauseMs = Math.max(...times.slice(1).map((atMs, index) => atMs - times[index]));
-    t.diagnostic(`${times.length} records, at most ${(pauseMs / 1_000).toFixed(1)} s apart`);
-  }
+  let site, writer;
 
   before(async () => {
     site = await Site.create('trixie', 5, await temporaryDirectory('storage'));
     await setUp(site, 1);
-    writeFileSync(join(site.admin.root, 'root/writer'), WRITER);
-    await site.admin.run('systemd-run --unit writer bash /root/writer');
+    writer = await Writer.start(site);
   });
   after(() => site.destroyAll());
 
   test('one member grows to three and to five, with the lock kept', async (t) => {
     for (const count of [2, 3, 4, 5]) {
       const node = await site.prepare(count);
-      await whileWriting(t, () => change(t, site, 'grow', node, listOf(count)));
+      await writer.during(t, () => change(t, site, 'grow', node, listOf(count)));
     }
   });
 
@@ -85,10 +48,10 @@ describe('while a client writes', () => {
   });
 
   test('the leader is retired alive', (t) =>
-    whileWriting(t, () => change(t, site, 'retire', site.node('fs1'), listOf(5, 'fs1'))));
+    writer.during(t, () => change(t, site, 'retire', site.node('fs1'), listOf(5, 'fs1'))));
 
   test('a dead node is retired, with the lock kept', (t) =>
-    whileWriting(t, async () => {
+    writer.during(t, async () => {
       const old = await site.state();
       const dead = site.nodes.findLast(({ name }) => name !== old.holder);
       await site.destroy(dead);
@@ -96,15 +59,10 @@ describe('while a client writes', () => {
       await site.untilHealthy();
       await change(t, site, 'retire', undefined, listOf(5, 'fs1', dead.name));
       assert.equal((await site.state()).lockRevision, old.lockRevision);
-      await site.onFirstNode('well');
+      await site.fromEach('well');
     }));
 
-  test('no record is lost', async (t) => {
-    await site.admin.until('touch stop; ! systemctl is-active writer');
-    for (const [number] of acknowledged())
-      assert.equal(readFileSync(join(site.storage, String(number)), 'utf8'), `${number}\n`);
-    t.diagnostic(`${acknowledged().length} records`);
-  });
+  test('no record is lost', (t) => writer.finish(t));
 });
 
 describe('a hardware refresh', () => {
@@ -130,14 +88,14 @@ describe('a hardware refresh', () => {
       assert.equal(await node.run('ctdb pnn'), `${index + 3}\n`);
       assert.match(await node.run('ctdb pfetch life.tdb key'), /^kept/);
     }
-    await site.onFirstNode('well');
+    await site.fromEach('well');
   });
 
   test('all nodes stop, and start again', async () => {
-    await site.onFirstNode('stop-all');
+    await site.fromEach('stop-all', site.nodes.slice(-1));
     for (const node of site.nodes) await node.run('! pgrep -x "ctdbd|smbd"');
     await Promise.all(site.nodes.map((node) => node.run('systemctl start ctdb')));
-    await site.onFirstNode('well');
+    await site.fromEach('well');
     await site.writeThrough(site.nodes[0]);
   });
 });
@@ -152,7 +110,7 @@ describe('after a disaster', () => {
     const node = await site.prepare(3);
     await site.init('ctdb_etcd_lock init --out files');
     await site.runOn(node, pageBlock('sh replace'));
-    await site.onFirstNode('well');
+    await site.fromEach('well');
     await site.writeThrough(node);
   });
 
@@ -165,7 +123,7 @@ describe('after a disaster', () => {
     await site.writeThrough(site.nodes[0]);
     await change(t, site, 'grow', await site.prepare(2), listOf(3).with(2, 'fs3=10.0.0.3,ctdb-only'));
     await change(t, site, 'grow', await site.prepare(3), listOf(3));
-    await site.onFirstNode('well');
+    await site.fromEach('well');
   });
 
   test("a stolen node's certificate can write to etcd, until the cluster has a new CA", async () => {

@@ -10,21 +10,37 @@ export const PUBLIC_ADDRESS = '10.0.0.100';
 const SMB_CONF =
   '[global]\nclustering = yes\nnetbios name = FILES\n[files]\npath = /srv/files\nread only = no\n';
 
+/** Runs a block of the manual in a login shell of root, and types `answers` at its prompts. */
+export const typeIn = (machine, block, answers = []) =>
+  machine.run(`export HOME=/root\n{\n${block}} <<'TYPED'\n${answers.join('\n')}\nTYPED`);
+
+/** Step 2 of the first share, after which each of the machines reaches all of them with ssh. */
+export async function exchangeKeys(machines) {
+  const addresses = machines.map(({ address }) => address).join(' ');
+  const block = pageBlock('sh share-ssh').replace('10.0.0.1 10.0.0.2 10.0.0.3', addresses);
+  await Promise.all(machines.map((machine) => typeIn(machine, block)));
+  const keys = await Promise.all(machines.map((machine) => machine.run('cat .ssh/id_ed25519.pub')));
+  for (const machine of machines) await machine.run(`echo '${keys.join('')}' >>.ssh/authorized_keys`);
+}
+
 /** A cluster, and the machine of its administrator, where `init` runs. */
 export class Site {
   nodes = [];
   /** Machines with the packages that have not joined, by their numbers. */
   #spares = new Map();
   #release;
+  #deb;
   #directory;
 
   /**
    * @param count so many machines are installed at once
    * @param storage with it, the nodes run smbd, and this directory stands in for the cluster file system
+   * @param deb the package that the machines get
    */
-  static async create(release, count, storage) {
+  static async create(release, count, storage, deb = process.env.DEB ?? built(DEB)) {
     const site = Object.assign(new Site(), { storage });
     site.#release = release;
+    site.#deb = deb;
     [site.admin] = await Promise.all([
       site.#makeMachine('admin', 50, storage === undefined ? '' : 'smbclient'),
       ...listOf(count).map(async (_, index) => site.#spares.set(index + 1, await site.#makeNode(index + 1))),
@@ -34,7 +50,7 @@ export class Site {
 
   async #makeMachine(name, number, packages) {
     const machine = await Machine.create(this.#release, name, `10.0.0.${number}`);
-    machine.receive(process.env.DEB ?? built(DEB));
+    machine.receive(this.#deb);
     await machine.run(`echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/quick
       apt-get install -y --no-install-recommends ${packages}; dpkg -i ctdb-etcd-lock_*.deb`);
     return machine;
@@ -54,9 +70,7 @@ export class Site {
     if (this.storage === undefined) return node;
     mkdirSync(join(node.root, 'srv/files'));
     await runChecked('mount', ['--bind', this.storage, join(node.root, 'srv/files')]);
-    await node.run(
-      "systemctl disable --now smbd nmbd; mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519",
-    );
+    await node.run(`systemctl disable --now smbd nmbd\n${pageBlock('sh share-unit')}`);
     return node;
   }
 
@@ -67,29 +81,21 @@ export class Site {
       echo ${PUBLIC_ADDRESS}/24 eth0 >/etc/ctdb/public_addresses; ctdb event script enable legacy 50.samba`);
   }
 
-  async #authorize(source, node) {
-    await node.run(`echo '${(await source.run('cat .ssh/id_ed25519.pub')).trim()}' >>.ssh/authorized_keys`);
-  }
-
   /** A later node, which gets Samba's files by "Prepare a new machine". */
   async prepare(number) {
-    const [source] = this.nodes;
+    const others = [...this.nodes];
     const node = await this.install(number);
-    await this.#authorize(source, node);
-    // The address can be that of a dead machine, which the ARP cache still has.
-    await source.until(`ip neighbor flush to ${node.address}; ssh-keyscan ${node.address}`);
-    await source.run(
-      `export HOME=/root\n${pageBlock('sh new-machine').replaceAll('10.0.0.4', node.address)}`,
-    );
+    // The address can be that of a dead machine, which the ARP caches still have.
+    for (const other of others)
+      await other.until(`ip neighbor flush to ${node.address}; ssh-keyscan ${node.address}`);
+    await exchangeKeys(this.nodes);
+    await typeIn(others.at(-1), pageBlock('sh new-machine').replaceAll('10.0.0.4', node.address));
     return node;
   }
 
-  /** Runs a block of the page that has `onnode`, until it succeeds. */
-  async onFirstNode(block) {
-    const [first] = this.nodes;
-    for (const node of this.nodes) await this.#authorize(first, node);
-    await first.run(`ssh-keyscan ${this.nodes.map(({ address }) => address).join(' ')} >>.ssh/known_hosts`);
-    return first.until(`export HOME=/root\n${pageBlock(`sh ${block}`)}`);
+  /** Runs a block of the page that has `onnode` on each of the nodes, until it succeeds. */
+  async fromEach(block, nodes = this.nodes) {
+    for (const node of nodes) await node.until(`export HOME=/root\n${pageBlock(`sh ${block}`)}`);
   }
 
   /** The node offers the public address, and the client writes a file through its smbd. */
@@ -190,6 +196,7 @@ export const listOf = (count, ...retired) =>
 export async function setUp(site, count) {
   const list = listOf(count);
   for (const index of list.keys()) await site.configure(await site.install(index + 1));
+  await exchangeKeys(site.nodes);
   await site.init(`ctdb_etcd_lock init --name FILES --out files ${list.join(' ')}`);
   await site.start();
   await site.nodes[0].run("printf 'secret\\nsecret\\n' | smbpasswd -s -a alice");

@@ -1,0 +1,102 @@
+// "Upgrade" and "Downgrade" of docs/jobs.md, between the packages of earlier releases and this one, while a client writes.
+// The programs are told apart by their content, because this one has the version of the previous release until it is released.
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { built, DEB } from '../package/built.ts';
+import { pageBlock } from '../support/page-blocks.ts';
+import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
+import { runChecked, temporaryDirectory } from '../support/processes.ts';
+import { setUp, Site, typeIn } from './site.ts';
+import { Writer } from './writer.ts';
+
+const UPGRADE = pageBlock('sh upgrade');
+const DOWNGRADE_1_3 = UPGRADE.replace(/^.* join .*\n/m, () => pageBlock('sh downgrade-1.3'));
+// Without the backups that `join` keeps.
+const UNITS = 'cd /etc/systemd/system; grep -r --exclude "*~" . ctdb* | sort';
+
+/** The package of an earlier release, made once by its own script. */
+async function packageOf(release) {
+  await release.build();
+  // The script writes the checksums last.
+  if (!existsSync(join(release.tree, 'dist/SHA256SUMS')))
+    await runChecked(process.execPath, ['packaging/package.mjs', '--no-build', '--deb'], {
+      cwd: release.tree,
+      limitMs: 600_000,
+    });
+  return join(release.tree, `dist/ctdb-etcd-lock_${release.version}-1_amd64.deb`);
+}
+
+async function checksumOfProgramIn(deb) {
+  const directory = await temporaryDirectory('package');
+  await runChecked('dpkg-deb', ['--extract', deb, directory], { limitMs: 120_000 });
+  const program = readFileSync(join(directory, 'usr/libexec/ctdb/ctdb_etcd_lock'));
+  return createHash('sha256').update(program).digest('hex');
+}
+
+/** The time of the first such line since then. All machines have one clock. */
+async function firstLoggedAtS(node, pattern, sinceS) {
+  const { output } = await node.try(
+    `journalctl --quiet --output short-unix --since @${sinceS} --grep '${pattern}'`,
+  );
+  return output === '' ? Infinity : parseFloat(output);
+}
+
+// So that a mount below a machine's root appears in the running machine.
+before(() => runChecked('mount', ['--make-shared', '/run']));
+
+for (const [release, debian, downgrade] of [
+  [PREVIOUS, 'bookworm', UPGRADE],
+  [RELEASE_1_3, 'trixie', DOWNGRADE_1_3],
+])
+  describe(`a cluster of release ${release.version}`, { skip: release.lacking }, () => {
+    let site, writer, oldDeb, oldUnits;
+
+    before(async () => {
+      oldDeb = await packageOf(release);
+      site = await Site.create(debian, 3, await temporaryDirectory('storage'), oldDeb);
+      await setUp(site, 3);
+      await site.nodes[0].until('ctdb nodestatus all');
+      for (const { root } of site.nodes)
+        cpSync(join(site.admin.root, 'root/files'), join(root, 'root/files'), { recursive: true });
+      oldUnits = await site.nodes[0].run(UNITS);
+      writer = await Writer.start(site);
+    });
+    after(() => site.destroyAll());
+
+    /** Follows the page on one node. Afterwards all nodes run the program of that package, and serve. */
+    async function install(t, deb, block, workplace) {
+      await workplace.run('rm ctdb-etcd-lock_*.deb');
+      workplace.receive(deb);
+      const leader = site.node((await site.state()).holder);
+      const startS = Math.floor(Date.now() / 1_000);
+      await writer.during(t, () => typeIn(workplace, block));
+      t.diagnostic(`${Math.round(Date.now() / 1_000 - startS)} s for three nodes`);
+
+      const checksum = await checksumOfProgramIn(deb);
+      for (const node of site.nodes) {
+        assert.equal(await node.run('sha256sum </proc/$(pgrep -x ctdb_etcd_fence)/exe'), `${checksum}  -\n`);
+        assert.equal(await node.run('systemctl list-units --quiet --failed "ctdb*" "smbd*"'), '');
+        await site.writeThrough(node);
+      }
+
+      const others = site.nodes.filter((node) => node !== leader);
+      const takenS = await Promise.all(
+        others.map((node) => firstLoggedAtS(node, 'Took cluster lock', startS)),
+      );
+      const stoppingS = await firstLoggedAtS(leader, '^Stopping ctdb', startS);
+      assert.ok(Math.min(...takenS) < stoppingS, 'the lead has moved before the leader stops');
+    }
+
+    test('is upgraded', (t) => install(t, process.env.DEB ?? built(DEB), UPGRADE, site.node('fs2')));
+
+    test('is downgraded, with bundles of this release, and has its old units again', async (t) => {
+      await site.node('fs3').run('ctdb_etcd_lock init --out files');
+      await install(t, oldDeb, downgrade, site.node('fs3'));
+      assert.equal(await site.nodes[0].run(UNITS), oldUnits);
+    });
+
+    test('has lost no record', (t) => writer.finish(t));
+  });
