@@ -15,7 +15,7 @@ import { banned, stopped, stunned, windowMsOf } from '../support/scripts.ts';
 import { Trial } from '../support/trial.ts';
 import { missedEvents } from './address-events.ts';
 
-// A client that does not write for so long on a cluster that is OK hangs. TCP's backoff explains less.
+// A client hangs if it does not write for so long after its address has moved, or after the nodes reach each other again.
 const HANG_MS = 30_000;
 
 // smb-client.py gives a request up after this time, as Windows does.
@@ -158,7 +158,7 @@ export async function measure(bed, { role, fault, lengthS, limits }) {
   ctdb.nodes.forEach(emptyLogs);
   // TCP's backoff can double a silence.
   const isHarmless = fault === 'handover' || 2 * lengthS * 1_000 < limits.patienceMs;
-  let fromMs, toMs, wokeAtMs;
+  let fromMs, toMs, wokeAtMs, wereServed;
   const played = await trial.play({
     lost: isHarmless ? [] : [node],
     plans: trial.plansOf(node, trial.third),
@@ -175,13 +175,13 @@ export async function measure(bed, { role, fault, lengthS, limits }) {
         wokeAtMs = Date.now();
         await untilConnected(ctdb, node);
       } else if (!isHarmless) await untilTakenOver(trial, node);
-      // A client that hangs shows in its pause, which goes on until it is served.
-      if ((await areServed(clients, HANG_MS)) && lengthS === undefined) toMs = Date.now();
+      wereServed = await areServed(clients, HANG_MS);
+      if (wereServed && lengthS === undefined) toMs = Date.now();
     },
   });
   const textsOf = (...kinds) => played.faults.flatMap(({ kind, text }) => (kinds.includes(kind) ? text : []));
   assert.deepEqual(textsOf('unexpected'), []);
-  const isFit = textsOf('not back').length === 0 && (await comesToRest(bed));
+  const isFit = textsOf('not back').length === 0 && (!wereServed || (await comesToRest(bed)));
 
   const seen = clients.saw(fromMs, toMs ?? Date.now());
   const hung = seen.filter(({ pauseS }) => pauseS >= CLIENT_TIMEOUT_S);
@@ -194,6 +194,7 @@ export async function measure(bed, { role, fault, lengthS, limits }) {
     overlapS: windowMsOf(played, fault === 'stall' ? { wokeAtMs } : {}) / 1_000,
     hangs: [
       ...hung.map(({ address, pauseS }) => `a client of ${address} waited for ${pauseS.toFixed(0)} s`),
+      ...(wereServed ? [] : [`a client still waited ${HANG_MS / 1_000} s after the takeover or the return`]),
       ...(isFit ? [] : [textsOf('not back')[0] ?? 'the cluster or a client did not come back']),
     ],
     panics: ctdb.nodes.flatMap(panicsOf),
@@ -208,9 +209,10 @@ export async function measure(bed, { role, fault, lengthS, limits }) {
     ],
     figures: `node ${node.pnn} at ${new Date(fromMs).toISOString()}; ${played.figures}`,
   };
-  // Damaged files would count against each later trial.
-  if (isFit && damage.length > 0) {
+  // A damaged file or a client that hangs would count against the next trial.
+  if (isFit && (damage.length > 0 || !wereServed)) {
     await clients.stop();
+    await ctdb.clientMachine.ip('neighbor', 'flush', 'all');
     bed.clients = await Clients.start(ctdb);
   }
   return { result, isFit };

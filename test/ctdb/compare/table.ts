@@ -23,14 +23,18 @@ const columnOf = ({ row }) => `${row.profile} ${row.role}`;
 
 /** `2.1 (5.4)`: the median pause with our lock, and with the lock file. */
 export function cellOf({ row, results, findings }) {
-  const [oursS, fileS] = ['ours', 'fcntl'].map((lock) =>
-    median(results.flatMap((result) => (result.lock === lock ? (result.pauseS ?? []) : []))),
+  const { ours = [], fcntl: file = [] } = Object.groupBy(
+    results.filter(({ failure }) => failure === undefined),
+    ({ lock }) => lock,
   );
+  const [oursS, fileS] = [ours, file].map((trials) => median(trials.map(({ pauseS }) => pauseS)));
   const figure = (pauseS) => (Number.isNaN(pauseS) ? '–' : pauseS.toFixed(pauseS < 10 ? 1 : 0));
+  // The trial or the client's timeout ends such a pause, so its length says nothing of CTDB.
+  const fileHangs = file.filter(({ hangs }) => hangs.length > 0).length > file.length / 2;
   const ratio =
     row.ratio === undefined || Number.isNaN(oursS / fileS) ? '' : `, ratio ${(oursS / fileS).toFixed(2)}`;
   const mark = findings.some(({ exception }) => exception !== undefined) ? ' †' : '';
-  return `${figure(oursS)} (${figure(fileS)})${ratio}${mark}`;
+  return `${figure(oursS)} (${fileHangs ? 'hangs' : figure(fileS)})${ratio}${mark}`;
 }
 
 /** The faults that last, by node and profile. */
@@ -72,5 +76,6 @@ Faults that end by themselves, with the node's return:
 
 ${selfEndingTable(selfEnding)}
 
-† A case of "The price" or "What remains" occurred.`;
+*Hangs*: a client waited for 60 s, or for 30 s after the takeover. †: a case of [the price](../limits.md#the-price) or of
+[what remains](../limits.md#what-remains) occurred.`;
 }

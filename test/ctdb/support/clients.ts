@@ -20,6 +20,8 @@ const HABITS = ['open', 'keep'];
 const DISCONNECTED =
   /^NT_STATUS_(CONNECTION_|IO_TIMEOUT|HOST_UNREACHABLE|NETWORK_|PIPE_|INVALID_NETWORK_RESPONSE)/;
 
+let starts = 0;
+
 /** Clients of the file service on a machine of their own, one of each habit for each public address. */
 export class Clients {
   #ctdb;
@@ -34,10 +36,12 @@ export class Clients {
   static async start(ctdb) {
     const machine = ctdb.clientMachine;
     await copyFile(PROGRAM, join(machine.plan.directory, 'etc/smb-client.py'));
+    // New files, because the session of an earlier client can outlive it.
+    starts += 1;
     const plans = ctdb.publicAddresses.flatMap((address, index) =>
       HABITS.map((habit) => {
         const name = `${habit}${index}`;
-        return { name, address, habit, file: habit === 'open' ? 'records' : name };
+        return { name, address, habit, file: `${habit === 'open' ? 'records' : name}.${starts}` };
       }),
     );
     for (const { file } of plans) await writeFile(join(ctdb.shared, 'data', file), `${'64'.padEnd(63)}\n`);

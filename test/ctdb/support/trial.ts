@@ -18,6 +18,9 @@ const OVERLAP_MS = 15_000;
 // The fence's ban, CTDB's next attempt to connect, an election, two recoveries and a monitor event. Far less than CTDB's own ban.
 const BACK_MS = 90_000;
 
+// Public addresses that have not moved for so long on a cluster that is OK stay where they are.
+const UNEVEN_MS = 3_000;
+
 export const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
 
 const sum = (list, name) => list.reduce((total, one) => total + one[name], 0);
@@ -216,7 +219,7 @@ export class Trial {
   async #untilBack() {
     const { ctdb } = this;
     const endMs = Date.now() + BACK_MS;
-    for (;;) {
+    for (let last; ;) {
       this.leader = await ctdb.allOk(ctdb.nodes, { unban: true, withinMs: Math.max(0, endMs - Date.now()) });
       const addresses = await Promise.all(ctdb.nodes.map((node) => node.publicAddresses()));
       this.#homes = new Map(ctdb.nodes.map((node, pnn) => [node, addresses[pnn]]));
@@ -228,8 +231,19 @@ export class Trial {
         return;
       if (Date.now() > endMs)
         throw new Error(`The nodes have these public addresses: ${JSON.stringify(addresses)}`);
+      const listed = JSON.stringify(addresses);
+      if (listed !== last?.listed) last = { listed, sinceMs: Date.now() };
+      if (Date.now() - last.sinceMs > UNEVEN_MS && addresses.flat().length === count) await this.#evenOut();
       await delay(500);
     }
+  }
+
+  /** CTDB moves addresses back only to a node that has none, so a node that has kept one of two stays with one. */
+  async #evenOut() {
+    const sorted = [...this.#homes].sort(([, one], [, two]) => one.length - two.length);
+    const [[poorest, few], [, many]] = [sorted[0], sorted.at(-1)];
+    if (few.length > 0 && many.length > few.length + 1)
+      await poorest.run('ctdb', ['-T', '10', 'moveip', many[0], String(poorest.pnn)]);
   }
 }
 
