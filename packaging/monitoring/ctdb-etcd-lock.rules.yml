@@ -76,6 +76,14 @@ groups:
           summary: 'The fence does not run on {{ $labels.instance }}'
           description: The node can lose writes when it is cut off. Run "ctdb_etcd_lock check" there.
 
+      - alert: CtdbFenceBlind
+        expr: ctdb_etcd_lock_fence_blind == 1 unless ctdb_etcd_lock_fence_enabled == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The fence on {{ $labels.instance }} cannot find the sessions of smbd'
+          description: The node can lose writes when it is cut off. Run "ctdb_etcd_lock check" there.
+
       - alert: CtdbNodeFenced
         expr: ctdb_etcd_lock_fenced_since_timestamp_seconds > 0
         labels: { severity: critical }

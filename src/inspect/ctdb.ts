@@ -17,7 +17,7 @@ import { findRefusedCallers } from './callers.ts';
 import type { ConfigFacts } from './config.ts';
 import { type CtdbService, inspectService } from './ctdb-service.ts';
 import { type FenceProgram, inspectFenceProgram } from './fence-program.ts';
-import { type FenceProcess, findFence, findFenceReport } from './fence.ts';
+import { type FenceProcess, findBlindness, findFence, findFenceReport } from './fence.ts';
 import type { HolderFacts } from './holder.ts';
 import { nameLock } from './lock.ts';
 import type { System } from './system.ts';
@@ -47,6 +47,8 @@ export interface CtdbFacts {
   readonly fence?: FenceProcess | undefined;
   /** Read only while ctdbd answers, and the fence runs. */
   readonly fenceProgram?: FenceProgram | undefined;
+  /** Why it would miss smbd's sessions, as far as this process can tell. Its report has what it can tell itself. */
+  readonly fenceBlindness?: string | undefined;
   readonly roles?: readonly NodeRole[] | undefined;
   /** ctdbd runs, and does not show its nodes. */
   readonly areNodesUnknown?: boolean;
@@ -123,12 +125,16 @@ async function inspectDaemon(
   // A list has at least this node.
   const listedNodes = listed.length === 0 ? ('unknown' as const) : listed;
   const nodes = { roles, listedNodes, refusedCallers, peers };
-  const running = parseLockString(lock);
-  const fenceProgram =
-    fence?.state === 'running' && running.kind === 'helper'
-      ? await inspectFenceProgram(fence.pid, running.program, () => findFenceReport(run))
-      : undefined;
-  return { daemon: { state: 'running', lock }, leader, tunables, fence, fenceProgram, ...nodes, ...unknown };
+  const running = fence?.state === 'running' ? await inspectRunningFence(fence.pid, lock, system) : {};
+  return { daemon: { state: 'running', lock }, leader, tunables, fence, ...running, ...nodes, ...unknown };
+}
+
+async function inspectRunningFence(pid: number, lock: string, system: System): Promise<Partial<CtdbFacts>> {
+  const lockString = parseLockString(lock);
+  if (lockString.kind !== 'helper') return {};
+  const fenceProgram = await inspectFenceProgram(pid, lockString.program, () => findFenceReport(system.run));
+  if (fenceProgram.state === 'unknown') return { fenceProgram };
+  return { fenceProgram, fenceBlindness: await findBlindness(pid, system) };
 }
 
 async function inspectOtherConfig(

@@ -207,6 +207,11 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
     assert.equal(valueOf(await metrics(bench, tool), 'fenced'), 0);
     assert.equal(JSON.parse(await say('status', '--json')).fenced, null);
 
+    for (const [sight, value] of [[undefined], [{}, 0], [{ blind: 'why' }, 1]]) {
+      await writeFenceReport(ctdbd.process.pid, { sight });
+      assert.equal(valueOf(await metrics(bench, tool), 'fence_blind'), value);
+    }
+
     await writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
     const read = await metrics(bench, tool);
     assert.equal(valueOf(read, 'fenced'), 1);
@@ -220,7 +225,7 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
   test('docs/reference/metrics.md lists every metric with its meaning, and no other', async () => {
     await using bench = await LockBench.make(cluster, settings);
     await using ctdbd = await FakeCtdbd.start({});
-    await writeFenceReport(ctdbd.process.pid, { fenced: FENCED });
+    await writeFenceReport(ctdbd.process.pid, { fenced: FENCED, sight: {} });
     const env = { ...bench.environment, ...(await toolFor(bench, ctdbd.process)) };
     const holder = await bench.hold();
     const { stdout } = await runAdmin(['status', '--openmetrics'], env);

@@ -72,6 +72,10 @@ tests:
       - { series: 'ctdb_etcd_lock_fencing_revision{job="node",instance="fs1"}', values: 0+1x30 }
       - { series: 'ctdb_etcd_lock_ctdb_up{instance="fs2"}', values: 0x30 }
       - { series: 'ctdb_etcd_lock_fence_running{instance="fs1"}', values: 0x30 }
+      - { series: 'ctdb_etcd_lock_fence_blind{instance="fs1"}', values: 1x30 }
+      - { series: 'ctdb_etcd_lock_fence_blind{instance="fs2"}', values: 1x30 }
+      - { series: 'ctdb_etcd_lock_fence_enabled{instance="fs1"}', values: 1x30 }
+      - { series: 'ctdb_etcd_lock_fence_enabled{instance="fs2"}', values: 0x30 }
       - {
           series: 'node_textfile_mtime_seconds{instance="fs1",file="/var/lib/prometheus/node-exporter/ctdb_etcd_lock.prom"}',
           values: 0x30,
@@ -158,6 +162,13 @@ tests:
           - exp_labels: { severity: critical, instance: fs1 }
             exp_annotations:
               summary: The fence does not run on fs1
+              description: The node can lose writes when it is cut off. Run "ctdb_etcd_lock check" there.
+      - eval_time: 20m
+        alertname: CtdbFenceBlind
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: fs1 }
+            exp_annotations:
+              summary: The fence on fs1 cannot find the sessions of smbd
               description: The node can lose writes when it is cut off. Run "ctdb_etcd_lock check" there.
       - eval_time: 20m
         alertname: CtdbNotAnswering

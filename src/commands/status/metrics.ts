@@ -28,6 +28,7 @@ const HELP = {
   ctdb_up: '1 when ctdbd on this node answers the program ctdb; absent on a machine without CTDB.',
   fence_running: '1 when the fence runs on this node; absent when unknown, and before the first recovery.',
   fence_enabled: '0 with fence = no; absent where CTDB does not run.',
+  fence_blind: '1 when the fence would not find the sessions of smbd; absent when unknown.',
   fenced: '1 while the fence keeps this node from serving, also while ctdbd hangs; absent when unknown.',
   fenced_since_timestamp_seconds: 'When the fence stopped this node, Unix time; absent unless it is fenced.',
   member_reachable: '1 when the member answered, with the configured TLS settings and credentials.',
@@ -111,8 +112,9 @@ export function metricsText(seen: Observation): string {
 
 function fencedMetrics(report: FoundReport | undefined): Metrics {
   if (report === undefined || report.unread !== undefined) return {};
-  const { fenced } = report;
+  const { fenced, sight } = report;
   return {
+    fence_blind: sight && sight.blind !== undefined,
     fenced: fenced !== undefined,
     fenced_since_timestamp_seconds: fenced && [[{ cause: fenced.cause }, seconds(Date.parse(fenced.since))]],
   };

@@ -14,6 +14,8 @@ export interface NodeView {
   readonly state: NodeState | undefined;
   readonly fenced: FenceReport['fenced'];
   readonly fence: FenceProcess | undefined;
+  /** Why the fence would miss smbd's sessions. */
+  readonly blind: string | undefined;
   readonly isFenceEnabled: boolean;
   readonly nodes: readonly NodeStatus[] | undefined;
   readonly known: readonly KnownNode[];
@@ -30,7 +32,7 @@ export async function readNode({ config }: Lock, run: RunCommand): Promise<NodeV
   const fenced = report?.fenced;
   // To ctdbd a fenced node is only banned, and it may hang.
   const state = fenced === undefined || told === 'stopped' ? told : 'fenced';
-  return { state, fenced, fence, isFenceEnabled: config.fence, nodes, known };
+  return { state, fenced, fence, blind: report?.sight?.blind, isFenceEnabled: config.fence, nodes, known };
 }
 
 const NODE_STATES: Readonly<Record<NodeState, string>> = {
@@ -41,9 +43,11 @@ const NODE_STATES: Readonly<Record<NodeState, string>> = {
   starting: 'not fenced, but waiting for its first recovery',
 };
 
-function fenceText(fence: FenceProcess, isEnabled: boolean): [Style, string] {
+function fenceText(fence: FenceProcess, { isFenceEnabled: isEnabled, blind }: NodeView): [Style, string] {
   switch (fence.state) {
     case 'running':
+      if (isEnabled && blind !== undefined)
+        return ['red', `runs, pid ${fence.pid}, but cannot find smbd's sessions; see ctdb_etcd_lock check`];
       return isEnabled
         ? ['green', `runs, pid ${fence.pid}`]
         : ['yellow', `runs, pid ${fence.pid}; with fence = no it never stops this node`];
@@ -63,7 +67,7 @@ function nodesText({ nodes, known }: NodeView): [Style, string] {
 }
 
 export function nodeFields(node: NodeView, out: Output): [label: string, value: string][] {
-  const { state, fenced, fence, isFenceEnabled } = node;
+  const { state, fenced, fence } = node;
   const why = fenced && `fenced since ${fenced.since}: ${fenced.reason} [${fenced.cause}]`;
   const field = (label: string, [style, text]: [Style, string]): [string, string] => [
     label,
@@ -79,7 +83,7 @@ export function nodeFields(node: NodeView, out: Output): [label: string, value: 
           ]),
         ]
       : []),
-    ...(fence ? [field('Fence', fenceText(fence, isFenceEnabled))] : []),
+    ...(fence ? [field('Fence', fenceText(fence, node))] : []),
   ];
 }
 

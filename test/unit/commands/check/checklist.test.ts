@@ -263,6 +263,12 @@ const ROWS = [
   ['note fence-off', set({ 'config.fence': false, 'ctdb.fence': { state: 'running', pid: 7 } })],
   ['note fence-pending', set({ 'ctdb.fence': { state: 'pending' } })],
   ['warning fence-absent', set({ 'ctdb.fence': { state: 'absent' } })],
+  ['warning fence-blind', set({ 'config.fence': true, 'ctdb.fenceBlindness': 'why' }), /why.*SYS_PTRACE/],
+  ['warning fence-blind', set({ 'config.fence': true, fenceReport: { sight: { blind: 'why' } } }), /why/],
+  [
+    'note fence-off',
+    set({ 'config.fence': false, 'ctdb.fence': { state: 'running' }, 'ctdb.fenceBlindness': 'why' }),
+  ],
   ['warning fence-outdated', set({ 'ctdb.fenceProgram': { state: 'outdated' } })],
   ['problem ctdb-program', set({ 'ctdb.fenceProgram': { state: 'outdated' }, 'ctdb.program': 'missing' })],
   ['warning fence-unknown', set({ 'ctdb.fenceProgram': { state: 'unknown' } }), /installed/],

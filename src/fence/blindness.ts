@@ -1,0 +1,138 @@
+/**
+ * Finds out beforehand whether a stop would miss smbd's sessions. That `findSmbd` finds nothing does not tell, because the
+ * node may have no smbd. So this looks for other signs of one: its helper process, and its ports.
+ */
+import type { RunCommand } from '../base/command.ts';
+import type { Diagnostic } from '../base/diagnostic.ts';
+import { errorText } from '../base/errors.ts';
+import { outputOf } from '../ctdb/tool/run.ts';
+import { hasExited, listProcesses, openFilesOf } from '../process/process-table.ts';
+import { tcpCountsOf, type TcpListener, tcpListenersOf } from '../process/tcp-listeners.ts';
+import { findSmbd } from './smbd.ts';
+
+export interface Sight {
+  /** An smbd of this ctdbd that listens, and whose sessions a stop finds. */
+  readonly listenerPid?: number;
+  /** Why a stop would miss sessions, as a clause. Both are undefined on a node without smbd. */
+  readonly blind?: string;
+}
+
+export interface SightTools {
+  readonly run: RunCommand;
+  readonly sleep: (ms: number) => Promise<unknown>;
+}
+
+/** What `check` and the log say. */
+export const blindDiagnostic = (reason: string): Diagnostic => ({
+  id: 'fence-blind',
+  message: `the fence cannot find smbd's sessions (${reason}), so this node can lose writes when it is cut off`,
+  remedy:
+    "in a container, give ctdbd SYS_PTRACE and smbd's pid namespace; run smbd under its own name, and not from a socket unit",
+});
+
+const SMB_PORT = 445;
+
+// The listener forks it and gives it this name, whatever its own is (samba, source3/smbd/server.c).
+const NOTIFYD = 'smbd-notifyd';
+
+// testparm waits for CTDB when smb.conf includes the registry.
+const TESTPARM_MS = 3_000;
+
+// An smbd that exits has its port for a moment longer than its children and its databases.
+const CONFIRM_MS = 1_000;
+
+// smbd mostly starts soon after the fence, so the pause between two looks begins short, and doubles.
+const FIRST_PAUSE_MS = 1_000;
+const LONGEST_PAUSE_MS = 60_000;
+
+// The number of sockets stays the same if a connection ends while smbd starts. So now and then the listeners are read anyway.
+const LOOKS_PER_READING = 15;
+
+/** 445 is always among them: a socket unit has ports of its own, and ctdbd's container may have no smb.conf. */
+async function findSmbPorts(run: RunCommand): Promise<number[]> {
+  const ports = outputOf(await run('testparm', ['-s', '--parameter-name=smb ports'], TESTPARM_MS));
+  return [SMB_PORT, ...(ports?.match(/\b\d+\b/g) ?? []).map(Number)];
+}
+
+/** @throws when this process may not look */
+function listensOn(pid: number, listeners: readonly TcpListener[]): boolean {
+  return openFilesOf(pid).some(({ target }) => listeners.some((one) => one.target === target));
+}
+
+async function look(ctdbdPid: number, run: RunCommand): Promise<Sight> {
+  // Before the search: smbd listens last, so one that starts meanwhile is not missed.
+  const listening = tcpListenersOf(ctdbdPid);
+  let hidden: string | undefined;
+  try {
+    const { listeners, failures } = findSmbd(ctdbdPid);
+    // Under a socket unit, a session looks like a listener, but has no socket that listens.
+    const found = listeners.find(({ pid }) => listensOn(pid, tcpListenersOf(pid)));
+    if (found !== undefined) return { listenerPid: found.pid };
+    if (failures.length > 0) return { blind: `it may not look into smbd: ${errorText(failures[0])}` };
+    const all = listProcesses();
+    const parents = all.filter(({ name }) => name === NOTIFYD).map(({ parentPid }) => parentPid);
+    const renamed = all.find(
+      ({ pid, name }) => parents.includes(pid) && name !== 'smbd' && listensOn(pid, listening),
+    );
+    if (renamed !== undefined) return { blind: `smbd runs as "${renamed.name}"` };
+  } catch (error) {
+    // SELinux hides other processes also on a node without smbd.
+    hidden = errorText(error);
+  }
+  const ports = await findSmbPorts(run);
+  const port = listening.find((one) => ports.includes(one.port))?.port;
+  if (port === undefined) return {};
+  return { blind: hidden ?? `port ${port} is open, and it sees no smbd of this ctdbd that listens` };
+}
+
+/**
+ * What this process sees, with its capabilities.
+ * @throws when /proc does not show the sockets
+ */
+export async function findSight(ctdbdPid: number, { run, sleep }: SightTools): Promise<Sight> {
+  const first = await look(ctdbdPid, run);
+  if (first.blind === undefined) return first;
+  await sleep(CONFIRM_MS);
+  return look(ctdbdPid, run);
+}
+
+/**
+ * Tells the first judgment and each change, until ctdbd has exited. At rest it reads a few small files a minute: it searches
+ * again only when smbd has exited, or, while it knows none, when other sockets listen than before.
+ */
+export async function watchSight(
+  ctdbdPid: number,
+  tools: SightTools,
+  onChange: (blind: string | undefined) => void,
+): Promise<void> {
+  let sight: Sight | undefined;
+  const seen = new Map<'counts' | 'listeners', string>();
+  const differs = (what: 'counts' | 'listeners', now: string): boolean => {
+    const isNew = seen.get(what) !== now;
+    seen.set(what, now);
+    return isNew;
+  };
+  const mayHaveChanged = (nth: number): boolean => {
+    if (sight?.listenerPid !== undefined) return hasExited(sight.listenerPid);
+    // Only a node without smbd goes by the counts: one smbd that replaces another leaves them as they were.
+    if (sight?.blind !== undefined) seen.delete('counts');
+    return (
+      differs('counts', `${tcpCountsOf(ctdbdPid)} ${Math.floor(nth / LOOKS_PER_READING)}`) &&
+      differs('listeners', JSON.stringify(tcpListenersOf(ctdbdPid)))
+    );
+  };
+  for (let nth = 0; ; nth += 1) {
+    await tools.sleep(Math.min(FIRST_PAUSE_MS * 2 ** nth, LONGEST_PAUSE_MS));
+    if (hasExited(ctdbdPid)) return;
+    const before = sight;
+    try {
+      if (!mayHaveChanged(nth)) continue;
+      seen.delete('counts');
+      sight = await findSight(ctdbdPid, tools);
+    } catch (error) {
+      seen.clear();
+      sight = { blind: errorText(error) };
+    }
+    if (before === undefined || before.blind !== sight.blind) onChange(sight.blind);
+  }
+}
