@@ -5,7 +5,6 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { socketOf } from '../../src/ctdb/caller.ts';
 import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../fence/control-contract.ts';
 import { runChecked } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
@@ -15,17 +14,12 @@ import { Judge } from './support/judge.ts';
 import { RECOVERED } from './support/log.ts';
 import { CTDB_RELEASES } from './support/node.ts';
 
-function socketPathOf(node) {
-  const { pid } = node.ctdbd();
-  return `/proc/${pid}/root${socketOf(pid).replace(/^\/var\/run/, '/run')}`;
-}
-
 /** Each step is a message's doing: the election that CTDB holds after `leader timeout` logs "Start election". */
 async function checkElections(cluster, nodes) {
   const first = await cluster.allOk(nodes);
   const second = nodes.find((node) => node !== first);
-  using onFirst = connectTo(socketPathOf(first));
-  using onSecond = connectTo(socketPathOf(second));
+  using onFirst = connectTo(first.socketPath());
+  using onSecond = connectTo(second.socketPath());
   const judge = new Judge(cluster);
   const move = async (from, to, resign, call) => {
     const step = new Judge(cluster);
@@ -61,7 +55,7 @@ async function checkElections(cluster, nodes) {
 async function checkCallIsIgnored(cluster, nodes) {
   const leader = await cluster.allOk(nodes);
   const { pid } = leader.holder();
-  using own = connectTo(socketPathOf(leader));
+  using own = connectTo(leader.socketPath());
   own.client.callElection('all');
   await own.until('the call has come back', () => own.heard.leaders.length > 0);
   assert.equal(await cluster.allOk(nodes), leader);
@@ -71,7 +65,7 @@ async function checkCallIsIgnored(cluster, nodes) {
 async function checkRecoveryMode(cluster, nodes) {
   const leader = await cluster.allOk(nodes);
   const judge = new Judge(cluster);
-  using own = connectTo(socketPathOf(leader));
+  using own = connectTo(leader.socketPath());
   own.client.setRecoveryMode();
   for (const node of nodes) await judge.awaitLine(RECOVERED, [node]);
 }
@@ -80,7 +74,7 @@ async function checkRecoveryMode(cluster, nodes) {
 async function checkNaming(cluster, nodes) {
   const leader = await cluster.allOk(nodes);
   const judge = new Judge(cluster);
-  using own = connectTo(socketPathOf(leader));
+  using own = connectTo(leader.socketPath());
   own.client.nameLeader(nodes.find((node) => node !== leader).pnn);
   own.client.nameLeader(leader.pnn);
   await own.until(
@@ -119,7 +113,7 @@ async function checkAnnouncement(node, other) {
   await waitFor("CTDB's own announcements are over", staysWrong, { withinMs: 30_000 });
   // The client looks for the address among the devices of its own network.
   const inNetwork = [`--net=/proc/${node.ctdbd().pid}/ns/net`, process.execPath];
-  await runChecked('nsenter', [...inNetwork, '--input-type=module', '--eval', ANNOUNCE, socketPathOf(node)]);
+  await runChecked('nsenter', [...inNetwork, '--input-type=module', '--eval', ANNOUNCE, node.socketPath()]);
   await waitFor('the address is announced', async () => !(await isWrong()));
   assert.match(await ip(other, `neighbor show ${address}`), /lladdr/);
 }
@@ -156,7 +150,7 @@ describe("ctdbd's socket", { concurrency: true }, () => {
       if (hasBroadcasts) await checkNaming(cluster, [node, other]);
       await checkRecoveryMode(cluster, [node, other]);
       await checkControlContract({
-        socket: socketPathOf(node),
+        socket: node.socketPath(),
         addresses: node.plan.addresses,
         hasBroadcasts,
         setTunable: (name, value) => node.ctdb('setvar', name, String(value)),

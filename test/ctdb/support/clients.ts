@@ -33,13 +33,13 @@ export class Clients {
   }
 
   /** Resolves when all write. */
-  static async start(ctdb) {
+  static async start(ctdb, addresses = ctdb.publicAddresses, habits = HABITS) {
     const machine = ctdb.clientMachine;
     await copyFile(PROGRAM, join(machine.plan.directory, 'etc/smb-client.py'));
     // New files, because the session of an earlier client can outlive it.
     starts += 1;
-    const plans = ctdb.publicAddresses.flatMap((address, index) =>
-      HABITS.map((habit) => {
+    const plans = addresses.flatMap((address, index) =>
+      habits.map((habit) => {
         const name = `${habit}${index}`;
         return { name, address, habit, file: `${habit === 'open' ? 'records' : name}.${starts}` };
       }),
@@ -90,6 +90,11 @@ export class Clients {
         cause: error,
       });
     }
+  }
+
+  /** How many clients have written nothing since then. */
+  waitingSince(atMs) {
+    return this.#clients.filter(({ records }) => records.at(-1).atMs < atMs).length;
   }
 
   /** The public address of each node, by PNN. */

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { cp, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { socketOf } from '../../../src/ctdb/caller.ts';
 import { childrenOf, isRunning, processState, run, runChecked, spawnTied } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
 import { Cable, ETCD_ADDRESSES } from './hub.ts';
@@ -247,6 +248,12 @@ ${isOld || plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.l
   ctdbd() {
     const all = this.processes();
     return all.find((one) => one.title === 'ctdbd' && !all.some((other) => other.pid === one.parentPid));
+  }
+
+  /** ctdbd's socket, as seen from outside. */
+  socketPath() {
+    const { pid } = this.ctdbd();
+    return `/proc/${pid}/root${socketOf(pid).replace(/^\/var\/run/, '/run')}`;
   }
 
   recoverd() {

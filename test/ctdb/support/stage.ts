@@ -3,11 +3,19 @@
  * no) and CTDB_HELPER (a binary) choose what they run on, unless a stage says otherwise.
  */
 import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { Bed, optionsOf, SHORT } from './bed.ts';
 import { Trial } from './trial.ts';
+
+/** The options of a stage without smbd and public addresses. */
+export const WITHOUT_SMBD = {
+  addressesPerNode: 0,
+  prepare: ({ nodes }) =>
+    Promise.all(nodes.map(({ plan }) => rm(join(plan.directory, 'etc/events/legacy/50.samba.script')))),
+};
 
 /**
  * Scenes that share a cluster, which the first of them starts.

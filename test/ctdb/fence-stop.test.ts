@@ -1,0 +1,153 @@
+// The order of a stop: smbd is suspended, CTDB releases the addresses, the sessions end. CTDB_LOCK=fcntl runs the control.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { copyFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { isRunning, processState, spawnTied } from '../support/processes.ts';
+import { waitFor, within } from '../support/wait.ts';
+import { Clients } from './support/clients.ts';
+import { BANNED, INACTIVE, LONG_BAN } from './support/log.ts';
+import { followerIsCutOff, stopped, tell } from './support/scripts.ts';
+import { stage, WITHOUT_SMBD } from './support/stage.ts';
+import { seconds } from './support/trial.ts';
+
+const NO_RELEASEIP = /\[fence-no-releaseip\]$/;
+
+const CLIENTS_PER_ADDRESS = 20;
+
+const logOf = (node, name) => join(node.plan.directory, 'log', name);
+const textOf = (file) => (existsSync(file) ? readFileSync(file, 'latin1') : '');
+const suspendedOn = (node) => node.processes().filter(({ pid }) => processState(pid) === 'T');
+
+/** Resolves to a function that gives the addresses for which the node has run `releaseip` since. */
+async function recordReleases(trial, node) {
+  await rm(logOf(node, 'released'), { force: true });
+  await trial.onEvents(node, 'releaseip', 'echo "$3" >>/var/log/ctdb/released');
+  return () => [...new Set(textOf(logOf(node, 'released')).match(/\S+/g))].sort();
+}
+
+/** Resolves to the pids of its sessions, in the order of their start. */
+async function startStandIn(trial, node, database, ...args) {
+  for (const name of ['smbd-stand-in.py', 'lock-record.py'])
+    await copyFile(new URL(`./support/${name}`, import.meta.url), join(trial.ctdb.shared, name));
+  const words = ['/shared/smbd-stand-in.py', database, ...args];
+  const child = spawnTied('nsenter', node.entry('python3', words), { stdio: ['pipe', 'pipe', 'inherit'] });
+  trial.defer(() => child.stdin.end());
+  await within('the stand-in runs', 120_000, once(child.stdout, 'data'));
+  const all = node.processes().filter(({ command }) => command.startsWith(`python3 ${words[0]}`));
+  return all.filter(({ parentPid }) => all.some(({ pid }) => pid === parentPid)).map(({ pid }) => pid);
+}
+
+async function addAddress(node, address) {
+  await node.ctdb('addip', `${address}/64`, 'eth0');
+  const hasIt = async () => (await node.addressesAmong([address])).length > 0;
+  await waitFor('the node has the new address', hasIt, { withinMs: 60_000, everyMs: 250 });
+}
+
+for (const [version, release] of [
+  ['4.13', 'bullseye'],
+  ['4.17', 'bookworm'],
+  ['4.22', 'trixie'],
+])
+  stage(`on CTDB ${version} with two addresses a node`, { release, addressesPerNode: 2 }, (scene) => {
+    scene.long('a node that is cut off runs releaseip for both', async (trial, play) => {
+      const { other, judge } = trial;
+      const addresses = await other.publicAddresses();
+      const released = await recordReleases(trial, other);
+      const script = followerIsCutOff(trial, 'nodes');
+      let seen;
+      const lasts = async () => {
+        await trial.untilTakenOver([other]);
+        await waitFor('the addresses are gone', async () => (await other.publicAddresses()).length === 0);
+        seen = released();
+      };
+      await play({ ...script, lasts });
+      assert.deepEqual([seen, judge.lines(NO_RELEASEIP), suspendedOn(other)], [addresses.sort(), [], []]);
+    });
+
+    scene.long('clients that connect again at once neither hang nor make smbd panic', async (trial, _, test) => {
+      const { ctdb, other } = trial;
+      const panics = () => textOf(logOf(other, 'log.smbd')).match(/PANIC/g)?.length ?? 0;
+      const addresses = Array(CLIENTS_PER_ADDRESS).fill(await other.publicAddresses()).flat();
+      const clients = await Clients.start(ctdb, addresses, ['keep']);
+      trial.defer(() => clients.stop());
+      trial.defer(() => tell(other, 'continue'));
+      const [before, fromMs] = [panics(), Date.now()];
+      await tell(other, 'stop');
+      await waitFor('the addresses are gone', async () => (await other.publicAddresses()).length === 0);
+      const goneAtMs = Date.now();
+      const waiting = () => clients.waitingSince(goneAtMs);
+      await waitFor('all clients write again', () => waiting() === 0, { withinMs: 45_000 }).catch(() => undefined);
+      const longestS = Math.max(...clients.saw(fromMs, Date.now()).map(({ pauseS }) => pauseS));
+      const result = { hang: waiting(), panics: panics() - before };
+      test.diagnostic(`${JSON.stringify(result)}; the longest pause is ${longestS.toFixed(1)} s`);
+      await trial.end();
+      assert.deepEqual(result, { hang: 0, panics: 0 });
+    });
+  });
+
+stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
+  scene.long('the fence removes the addresses that are left, IPv6 too, and says so', async (trial, play) => {
+    const { other, judge } = trial;
+    const address = 'fd00:67::1';
+    await addAddress(other, address);
+    await trial.onEvents(other, 'releaseip', 'sleep 3');
+    const lasts = async () => {
+      await trial.untilTakenOver([other]);
+      assert.deepEqual([await other.addressesAmong([address]), await other.publicAddresses()], [[], []]);
+    };
+    await play({ ...followerIsCutOff(trial, 'nodes'), lasts });
+    assert.match(judge.lines(NO_RELEASEIP)[0], new RegExp(address));
+    await other.ctdb('delip', address);
+  });
+
+  scene.long('a suspended session that has locked a record does not make a short ban a long one', async (trial, play) => {
+    const { other, leader } = trial;
+    const database = `/var/lib/ctdb/volatile/locking.tdb.${other.pnn}`;
+    await trial.onEvents(other, 'releaseip', 'sleep 3');
+    const fault = async () => {
+      const [session] = await startStandIn(trial, other, database, '1', '/shared/lock-record.py', database);
+      await tell(other, 'ban', '3');
+      await trial.awaitLine(BANNED, [other]);
+      await waitFor('the session is ended', () => !isRunning(session), { withinMs: 6_000 });
+    };
+    await play({ lost: [other], plans: trial.plansOf(other, leader), fault });
+    assert.deepEqual([trial.judge.lines(LONG_BAN), suspendedOn(other)], [[], []]);
+  });
+});
+
+// The leader's takeover run fails while a stopped node still releases an address, and two such runs cost a ban of 300 s.
+stage('with five addresses a node, and a second for each release', { addressesPerNode: 5 }, (scene) => {
+  for (const role of ['leader', 'other'])
+    scene.long(`CTDB does not ban ${role === 'leader' ? 'a leader' : 'a follower'} that is stopped`, async (trial, play, test) => {
+      const node = trial[role];
+      await trial.onEvents(node, 'releaseip', 'sleep 1');
+      const script = stopped(trial, node);
+      const lasts = async () => {
+        await waitFor('the addresses are gone', async () => (await node.publicAddresses()).length === 0, { withinMs: 30_000, everyMs: 250 });
+        await trial.untilTakenOver([node]);
+        test.diagnostic(`${trial.judge.lines(/^Takeover run unsuccessful/).length} takeover runs failed`);
+      };
+      await play({ ...script, plans: script.plans.slice(0, 1), lasts });
+    });
+});
+
+stage('with 2,000 stand-ins for sessions', WITHOUT_SMBD, (scene) =>
+  scene.long('the last is suspended within 0.45 s of ctdb stop', async (trial, _, test) => {
+    const { other } = trial;
+    await other.ctdb('attach', 'sessions.tdb');
+    const last = (await startStandIn(trial, other, `/var/lib/ctdb/volatile/sessions.tdb.${other.pnn}`, '2000')).at(-1);
+    // The fence learns of a new client of ctdbd within 2 s, and shows nothing of its search.
+    await delay(6_000);
+    trial.defer(() => tell(other, 'continue'));
+    const told = tell(other, 'stop');
+    await waitFor('it no longer runs', () => processState(last) !== 'S', { withinMs: 20_000, everyMs: 5 });
+    const afterMs = Date.now() - (await trial.awaitLine(INACTIVE, [other])).atMs;
+    test.diagnostic(`after ${afterMs} ms`);
+    await told;
+    await trial.end();
+    assert.ok(afterMs <= 450, seconds(afterMs));
+  }),
+);
