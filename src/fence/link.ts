@@ -6,12 +6,17 @@ import { type Limits, NEWS_MS, PING_MS, QUIET_MS } from './timing.ts';
 // After ctdbd has exited, its holder can renew and its notes can be under way for this long.
 const EXIT_MS = 1_000;
 
+/** A round of pings was written between these instants. They differ when the fence has stalled meanwhile. */
+export interface Ping {
+  readonly beganAtMs: number;
+  sentAtMs: number;
+}
+
 /** `afterMs`: only what happens later shows that the node lives. */
 type Connection =
   | {
       readonly kind: 'answering';
-      /** When the pings without an answer were sent. */
-      unanswered: number[];
+      unanswered: Ping[];
       /** When the last ping with an answer was sent. */
       provenAtMs: number;
       /** The silence after which that node stops counting this one. */
@@ -49,13 +54,13 @@ export class Link {
   }
 
   /** Returns what to call with the answer; undefined if CTDB has no connection to send the ping on. */
-  onPing(sentAtMs: number): ((giveUpMs: number) => void) | undefined {
+  onPing(ping: Ping): ((giveUpMs: number) => void) | undefined {
     const connection = this.#connection;
     if (connection.kind !== 'answering') return undefined;
-    connection.unanswered.push(sentAtMs);
+    connection.unanswered.push(ping);
     return (giveUpMs) => {
-      connection.unanswered = connection.unanswered.filter((atMs) => atMs > sentAtMs);
-      connection.provenAtMs = Math.max(connection.provenAtMs, sentAtMs);
+      connection.unanswered = connection.unanswered.filter(({ beganAtMs }) => beganAtMs > ping.beganAtMs);
+      connection.provenAtMs = Math.max(connection.provenAtMs, ping.beganAtMs);
       connection.giveUpMs = giveUpMs;
     };
   }
@@ -107,11 +112,13 @@ export class Link {
   gapMs(nowMs: number): number {
     const connection = this.#connection;
     if (connection.kind !== 'answering') return 0;
-    return Math.max(0, (connection.unanswered[0] ?? nowMs) - connection.provenAtMs - PING_MS);
+    return Math.max(0, (connection.unanswered[0]?.sentAtMs ?? nowMs) - connection.provenAtMs - PING_MS);
   }
 
   /** Since the first ping without an answer. */
   #owedMs(nowMs: number): number {
-    return this.#connection.kind === 'answering' ? nowMs - (this.#connection.unanswered[0] ?? nowMs) : 0;
+    return this.#connection.kind === 'answering'
+      ? nowMs - (this.#connection.unanswered[0]?.sentAtMs ?? nowMs)
+      : 0;
   }
 }

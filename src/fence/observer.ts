@@ -26,7 +26,7 @@ export const isInactive = ({ isStopped, banS, isRecovered, hasEverRecovered }: D
   isStopped || banS > 0 || (hasEverRecovered && !isRecovered);
 
 interface Tools {
-  readonly daemon: Pick<Daemon, 'readState' | 'checkState' | 'ping'>;
+  readonly daemon: Pick<Daemon, 'readState' | 'checkState' | 'ping' | 'flush'>;
   readonly machine: Pick<Machine, 'tcpSettings'>;
   readonly now: () => number;
 }
@@ -76,18 +76,17 @@ export class Observer {
   ask(onState: (state: DaemonState) => void): void {
     this.#needsState = this.#askedAtMs !== undefined;
     if (this.#needsState) return;
-    const nowMs = (this.#askedAtMs = this.#tools.now());
+    const nowMs = this.#tools.now();
     const withSettings = this.#needsSettings(nowMs);
     if (withSettings) this.#settingsAtMs = nowMs;
     this.#tools.daemon.readState((state) => {
       const isFirst = this.#state === undefined;
       this.#askedAtMs = undefined;
       this.#update(state);
-      if (isFirst) this.#ping(this.#tools.now() - Math.max(0, this.#limits.patienceMs - FIRST_PING_MS));
+      if (isFirst) this.#ping(Math.max(0, this.#limits.patienceMs - FIRST_PING_MS));
       onState(state);
     }, withSettings);
-    this.#pingedAtMs = nowMs;
-    this.#ping(nowMs);
+    this.#askedAtMs = this.#pingedAtMs = this.#ping();
   }
 
   /**
@@ -102,30 +101,45 @@ export class Observer {
       // A ctdbd that hangs gets one round of pings, so that the other nodes count as silent too. When it wakes, they have to
       // learn at once that this node still serves.
       this.#needsState = true;
-      if (needsPing && this.#pingedAtMs < this.#askedAtMs) this.#ping((this.#pingedAtMs = nowMs));
+      if (needsPing && this.#pingedAtMs < this.#askedAtMs) this.#pingedAtMs = this.#ping();
       return;
     }
     if (needsPing && (!isAtRest || this.#needsSettings(nowMs))) {
       this.ask(onState);
       return;
     }
-    [this.#askedAtMs, this.#needsState] = [nowMs, false];
+    this.#needsState = false;
     this.#tools.daemon.checkState((hasChanged) => {
       this.#askedAtMs = undefined;
       if (hasChanged || this.#needsState) this.ask(onState);
     });
-    if (needsPing) this.#ping((this.#pingedAtMs = nowMs));
+    if (needsPing) this.#askedAtMs = this.#pingedAtMs = this.#ping();
+    else this.#askedAtMs = this.#send();
   }
 
   #needsSettings(nowMs: number): boolean {
     return nowMs - this.#settingsAtMs >= SETTINGS_MS - STEP_MS / 2;
   }
 
-  #ping(sentAtMs: number): void {
+  /**
+   * Returns when it has sent them.
+   * @param ageMs the pings count as so much older
+   */
+  #ping(ageMs = 0): number {
+    const beganAtMs = this.#tools.now() - ageMs;
+    const ping = { beganAtMs, sentAtMs: beganAtMs };
     for (const [pnn, link] of this.#links) {
-      const onAnswer = link.onPing(sentAtMs);
+      const onAnswer = link.onPing(ping);
       if (onAnswer !== undefined) this.#tools.daemon.ping(pnn, onAnswer);
     }
+    ping.sentAtMs = this.#send() - ageMs;
+    return ping.sentAtMs;
+  }
+
+  /** Returns when it has sent all calls. An answer is owed only from then on, however long the fence has stalled before. */
+  #send(): number {
+    this.#tools.daemon.flush();
+    return this.#tools.now();
   }
 
   #update(state: DaemonState): void {

@@ -324,7 +324,7 @@ export class ModelNode {
     if (nowMs < this.#stepAtMs) return;
     this.#stepAtMs += STEP_MS;
     this.#fence ??= this.#makeFence();
-    this.#fence.step();
+    this.#fence.step(nowMs);
     if (this.reachesEtcd && etcd.hasQuorum)
       this.#reading?.onView(this.#reading.detector.add(etcd.sample(nowMs)));
   }

@@ -5,7 +5,7 @@ import { BAN_S, ETCD_TIMEOUT_MS, RENEW_MS, STEP_MS } from '../timing.ts';
 // Longer than a fence on the other side can overlook that this node has taken the lock, also just before the next renewal.
 const DEFER_S = Math.ceil((ETCD_TIMEOUT_MS + RENEW_MS + 3 * STEP_MS) / 1_000);
 
-export type BanPort = Pick<Daemon, 'ban' | 'deferRecovery'>;
+export type BanPort = Pick<Daemon, 'ban' | 'deferRecovery' | 'flush'>;
 
 export class Ban {
   readonly #daemon: BanPort;
@@ -40,6 +40,7 @@ export class Ban {
     if (isThawed) this.#daemon.ban(pnn, 0);
     this.#bannedAtMs = nowMs;
     this.#daemon.ban(pnn, BAN_S);
+    this.#daemon.flush(); // a search for sessions may follow in this turn
   }
 
   /** For a ctdbd that hangs, with its last state. It finds the ban when it wakes. */

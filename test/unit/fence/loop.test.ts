@@ -19,6 +19,7 @@ const without = (lost) =>
  * @param onRead called with the time of each reading of the whole state
  * @param releaseMs from the suspension until CTDB has released the addresses
  * @param silentFromMs from then on, the other nodes answer no ping
+ * @param stallsAt where the fence stalls once, for 10 s
  * @param at called before each step
  */
 function run({
@@ -29,6 +30,7 @@ function run({
   isLockFree = false,
   helpers = [],
   releaseMs = 0,
+  stallsAt,
   silentFromMs = Infinity,
   tcp = {},
   onRead,
@@ -36,6 +38,9 @@ function run({
   let nowMs = 0;
   let onView, told, goneAtMs;
   const [actions, reports, owed, reads] = [[], [], [], []];
+  const stall = (place) => {
+    if (place === stallsAt && nowMs >= 3_000 && nowMs < 6_000) nowMs += 10_000;
+  };
   const ignore = () => undefined;
   const note = (action) => () => void actions.push([nowMs, action]);
   const logged = (id) => void actions.push([nowMs, id]);
@@ -51,13 +56,13 @@ function run({
       resign: note('resign'),
       setRecoveryMode: note('recovery mode'),
       callElection: note('election'),
-      flush: ignore,
+      flush: () => stall('write'),
       announceAddresses: note('announce'),
       deferRecovery: ignore,
       send: ignore,
     },
     machine: {
-      findListeners: ignore,
+      findListeners: () => stall('search'),
       suspendSessions: () => {
         if (goneAtMs === undefined) note('suspend')();
         goneAtMs ??= nowMs + releaseMs;
@@ -77,7 +82,11 @@ function run({
   });
   for (; nowMs < ms; nowMs += STEP_MS) {
     at(nowMs, fence);
-    fence.step();
+    const firedAtMs = nowMs;
+    stall('timer');
+    fence.step(firedAtMs);
+    // The timer is overdue after a stall, and can fire before ctdbd has answered what was just written.
+    if (stallsAt === 'write' && nowMs > firedAtMs) fence.step(nowMs);
     const changes = stateAt(nowMs);
     do {
       for (const on of reads.splice(0)) on(isEnabled);
@@ -171,6 +180,12 @@ test('smbd goes on when the connection to ctdbd ends during the suspension', () 
   const at = (atMs, fence) => atMs === 2_000 && fence.close();
   assert.deepEqual(stopOf({ ...stopped(true), at, releaseMs: Infinity }), [NEVER, NEVER, 750]);
 });
+
+for (const place of ['timer', 'write', 'search'])
+  test(`a stall of the fence is no silence of ctdbd or of another node: at the ${place}`, () => {
+    const stateAt = (atMs) => ({ clients: atMs });
+    assert.deepEqual(run({ ms: 20_000, stateAt, stallsAt: place }).actions, []);
+  });
 
 test('the ban follows its cause at once, also if ctdbd owes another answer then', () => {
   const { timesOf } = run({ ms: 2_000, ...RESET });
