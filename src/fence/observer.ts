@@ -31,6 +31,15 @@ interface Tools {
   readonly now: () => number;
 }
 
+/**
+ * What the local ctdbd owes. It gets one question at a time.
+ * - `check`: whether its state has changed. If so, it is asked for the state.
+ * - `state`: its state. A check becomes this when the state is wanted whatever its answer is.
+ */
+type Question = { readonly kind: 'none' } | { readonly kind: 'check' | 'state'; readonly sentAtMs: number };
+
+const NO_QUESTION: Question = { kind: 'none' };
+
 export class Observer {
   readonly leadership: Leadership;
   readonly #tools: Tools;
@@ -38,9 +47,7 @@ export class Observer {
   #state: DaemonState | undefined;
   #limits = ASSUMED_LIMITS;
   #tcp: TcpSettings | undefined;
-  /** Since when the local ctdbd owes an answer. */
-  #askedAtMs: number | undefined;
-  #needsState = false;
+  #question = NO_QUESTION;
   #pingedAtMs = -Infinity;
   #settingsAtMs = -Infinity;
 
@@ -69,52 +76,52 @@ export class Observer {
 
   /** For how long the local ctdbd has owed an answer. */
   silentMs(nowMs: number): number {
-    return nowMs - (this.#askedAtMs ?? nowMs);
+    return this.#question.kind === 'none' ? 0 : nowMs - this.#question.sentAtMs;
   }
 
-  /** Asks ctdbd for its state and pings the other nodes. If ctdbd owes an answer, that one brings the state. */
+  /** Asks ctdbd for its state and pings the other nodes. If ctdbd owes an answer, the state follows that. */
   ask(onState: (state: DaemonState) => void): void {
-    this.#needsState = this.#askedAtMs !== undefined;
-    if (this.#needsState) return;
+    if (this.#question.kind !== 'none') {
+      this.#question = { ...this.#question, kind: 'state' };
+      return;
+    }
     const nowMs = this.#tools.now();
     const withSettings = this.#needsSettings(nowMs);
     if (withSettings) this.#settingsAtMs = nowMs;
     this.#tools.daemon.readState((state) => {
       const isFirst = this.#state === undefined;
-      this.#askedAtMs = undefined;
+      this.#question = NO_QUESTION;
       this.#update(state);
       if (isFirst) this.#ping(Math.max(0, this.#limits.patienceMs - FIRST_PING_MS));
       onState(state);
     }, withSettings);
-    this.#askedAtMs = this.#pingedAtMs = this.#ping();
+    this.#pingedAtMs = this.#ping();
+    this.#question = { kind: 'state', sentAtMs: this.#pingedAtMs };
   }
 
   /**
-   * Like `ask`, but it reads the state only if that has changed, and pings only when due. It is for each step: a recovery can
-   * leave a stopped node out before the next ping.
+   * Like `ask`, but it reads the state only if that has changed, and pings only when due. Call it at each step: after
+   * `ctdb stop`, a recovery can leave this node out before the next ping is due.
    * @param isAtRest the state is not needed with each ping
    */
   check(onState: (state: DaemonState) => void, isAtRest: boolean): void {
-    const nowMs = this.#tools.now();
+    const [question, nowMs] = [this.#question, this.#tools.now()];
     const needsPing = nowMs - this.#pingedAtMs >= PING_MS - STEP_MS / 2;
-    if (this.#askedAtMs !== undefined) {
-      // A ctdbd that hangs gets one round of pings, so that the other nodes count as silent too. When it wakes, they have to
-      // learn at once that this node still serves.
-      this.#needsState = true;
-      if (needsPing && this.#pingedAtMs < this.#askedAtMs) this.#pingedAtMs = this.#ping();
-      return;
-    }
-    if (needsPing && (!isAtRest || this.#needsSettings(nowMs))) {
+    if (question.kind !== 'none') {
+      // A ctdbd that hangs gets one round of pings, so that the other nodes count as silent too. When it wakes, its state is
+      // read at once, because the other nodes have to learn that this node still serves.
+      if (needsPing && this.#pingedAtMs < question.sentAtMs) this.#pingedAtMs = this.#ping();
       this.ask(onState);
-      return;
+    } else if (needsPing && (!isAtRest || this.#needsSettings(nowMs))) this.ask(onState);
+    else {
+      this.#tools.daemon.checkState((hasChanged) => {
+        const isWanted = this.#question.kind === 'state';
+        this.#question = NO_QUESTION;
+        if (hasChanged || isWanted) this.ask(onState);
+      });
+      const sentAtMs = needsPing ? (this.#pingedAtMs = this.#ping()) : this.#send();
+      this.#question = { kind: 'check', sentAtMs };
     }
-    this.#needsState = false;
-    this.#tools.daemon.checkState((hasChanged) => {
-      this.#askedAtMs = undefined;
-      if (hasChanged || this.#needsState) this.ask(onState);
-    });
-    if (needsPing) this.#askedAtMs = this.#pingedAtMs = this.#ping();
-    else this.#askedAtMs = this.#send();
   }
 
   #needsSettings(nowMs: number): boolean {
