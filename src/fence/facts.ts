@@ -6,10 +6,10 @@ import type { Limits } from './timing.ts';
 export interface Peer {
   readonly pnn: number;
   /**
-   * `answering`: CTDB has it as connected. `given-up`: CTDB has dropped it after a silence. `closed`: its connection has
+   * `connected`: CTDB counts it, whether or not it answers. `given-up`: CTDB has dropped it after a silence. `closed`: its connection has
    * ended without one, as when its ctdbd exits, or was never made.
    */
-  readonly link: 'answering' | 'given-up' | 'closed';
+  readonly link: 'connected' | 'given-up' | 'closed';
   /** For how long it has owed an answer; or had, when CTDB gave it up. A closed link owes none. */
   readonly silentMs: number;
   /** It took part in this node's last recovery. */
@@ -65,4 +65,4 @@ export interface Facts extends Observation {
 }
 
 export const isLost = ({ link, silentMs }: Peer, { patienceMs }: Limits): boolean =>
-  link !== 'answering' || silentMs >= patienceMs;
+  link !== 'connected' || silentMs >= patienceMs;

@@ -181,13 +181,14 @@ export class Observer {
   /** ctdbd and all nodes answer, and have done so since the last stall of this fence. */
   isCalm(nowMs: number): boolean {
     for (const link of this.#links.values())
-      if (link.quietSinceMs(nowMs) !== undefined || link.gapMs(nowMs) >= this.#limits.marginMs) return false;
+      if (link.quietSinceMs(nowMs) !== undefined || link.lateMs(nowMs) >= this.#limits.marginMs) return false;
     return this.silentMs(nowMs) < QUIET_MS;
   }
 
-  /** It misses a node since its own stall. So it is the likely cause, and ranks below the nodes that serve. */
+  /** A node has been quiet since a stall of this fence. So this node is the likely cause, and ranks below those that serve. */
   hasOverslept(nowMs: number): boolean {
-    for (const link of this.#links.values()) if (link.stallMs(nowMs) >= this.#limits.marginMs) return true;
+    for (const link of this.#links.values())
+      if (link.oversleptMs(nowMs) >= this.#limits.marginMs) return true;
     return false;
   }
 

@@ -42,7 +42,7 @@ export function situationOf(facts: Facts): Situation {
   const unreachable =
     moment === 'given-up'
       ? lost
-      : peers.filter((peer) => peer.link !== 'answering' || peer.silentMs >= limits.marginMs);
+      : peers.filter((peer) => peer.link !== 'connected' || peer.silentMs >= limits.marginMs);
   const { lock, holder } = lockOf(facts, moment, unreachable);
   const isBoth = lock === 'unproven' && moment === 'last-moment';
   const hasOthers = peers.length > 0 || self.stage === 'unknown';
@@ -67,7 +67,7 @@ export function situationOf(facts: Facts): Situation {
 }
 
 function momentOf(lost: readonly Peer[], { limits }: Facts): Moment {
-  const due = lost.filter(({ link }) => link === 'answering');
+  const due = lost.filter(({ link }) => link === 'connected');
   if (due.length === 0) return 'given-up';
   return due.some(({ silentMs }) => silentMs >= limits.lastMomentMs) ? 'last-moment' : 'due';
 }

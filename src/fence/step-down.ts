@@ -22,7 +22,7 @@ export class StepDown {
     { self, peers, holder, limits }: Observation,
     nowMs: number,
   ): boolean {
-    const isAlone = peers.every(({ link, silentMs }) => link !== 'answering' || silentMs >= limits.releaseMs);
+    const isAlone = peers.every(({ link, silentMs }) => link !== 'connected' || silentMs >= limits.releaseMs);
     // A node whose connection was closed, or never made, waits for no lock.
     if (!isAlone || peers.every(({ link }) => link === 'closed')) return false;
     const isInTheWay = holder?.pnn === self.pnn && self.isServing && state?.isUnhealthy === true;

@@ -31,7 +31,7 @@ export function stateOf(changes = {}) {
   };
 }
 
-export const peerOf = (pnn, changes) => ({ pnn, link: 'answering', silentMs: 0, hasVote: true, ...changes });
+export const peerOf = (pnn, changes) => ({ pnn, link: 'connected', silentMs: 0, hasVote: true, ...changes });
 
 /** The `Facts` of node 1 of three that serve, where node 2 leads. `changes[0]` and `changes[2]` change those nodes. */
 export function factsOf({ self, 0: first, 2: last, ...changes }) {

@@ -9,12 +9,12 @@ const [phases, ban] = ['stop/phases', 'stop/ban'].map(inFile);
 const inSource = (path, ...rest) => ({ ...rule(...rest), file: `src/${path}.ts` });
 const tcp = (...rest) => inSource('ctdb/tcp-settings', ...rest);
 
-const LOST = "link !== 'answering' || silentMs >= patienceMs";
+const LOST = "link !== 'connected' || silentMs >= patienceMs";
 const LEADS = "isGivenUp && leader !== undefined && sideOf(leader) !== 'unreachable'";
 
 export const MUTATIONS = [
-  facts('only a node that is given up is lost', LOST, "link !== 'answering'"),
-  facts('a node that is given up is forgotten', LOST, "link === 'answering' && silentMs >= patienceMs"),
+  facts('only a node that is given up is lost', LOST, "link !== 'connected'"),
+  facts('a node that is given up is forgotten', LOST, "link === 'connected' && silentMs >= patienceMs"),
   rule(
     'etcd matters although all nodes answer',
     '!s.isNodeLost',
@@ -71,7 +71,7 @@ export const MUTATIONS = [
     'if (!state.mayLead) this.#claimsLead = false;',
     '',
   ),
-  link('an old note counts for ever', 'nowMs - NEWS_MS, afterMs', '-Infinity, afterMs'),
+  link('an old note counts for ever', 'nowMs - NEWS_MS, quietSinceMs', '-Infinity, quietSinceMs'),
   observer('a renewal from before the silence counts', 'Math.max(-Infinity, ...quietSinceMs)', '-Infinity'),
   lockWatch('a new raft leader counts as a renewal', 'sample.raftTerm !== baseline.raftTerm', 'false'),
   lockWatch('a holder is idle after one refresh', 'record.refreshMs + RENEWAL_SHOWS_MS', 'record.refreshMs'),
@@ -160,8 +160,12 @@ export const MUTATIONS = [
   resets('both yield after a reset', 'rank === own ? pnn < serving.state.pnn : rank > own', 'true'),
   resets('a node that has lost the leader keeps its rank', 'hasLostLeader ? 0 : 1', '1'),
   resets('a node that has stopped meanwhile yields again', ' || nowMs - agoMs < serving.atMs', ''),
-  resets('a node that was dropped in a pause goes on', 'link.stallMs(nowMs) >= limits.patienceMs', 'false'),
-  link('a stall is no silence', 'this.#owedMs(nowMs) + this.stallMs(nowMs)', 'this.#owedMs(nowMs)'),
+  resets(
+    'a node that was dropped in a pause goes on',
+    'link.oversleptMs(nowMs) >= limits.patienceMs',
+    'false',
+  ),
+  link('a stall is no silence', ' + this.oversleptMs(nowMs)', ''),
   loop('a node that has stalled keeps its rank', '!this.#observer.hasOverslept(this.#tools.now())', 'true'),
   situation('a holder without a name is taken to be near', 'isGivenUp && !facts.hasBroadcasts', 'isGivenUp'),
   inSource(

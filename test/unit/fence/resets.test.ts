@@ -15,13 +15,13 @@ function part(pnn, other, { link = 'closed', vnnMap = [0, 1, 2] }) {
     observer.links.set(other, { kind, stallMs: () => 0 });
     const nodes = [0, 1, 2].map((one) => ({
       pnn: one,
-      isDisconnected: one === other && kind !== 'answering',
+      isDisconnected: one === other && kind !== 'connected',
     }));
     resets.onState(stateOf({ pnn, nodes, vnnMap: map }));
   };
-  show('answering', [0, 1, 2]);
+  show('connected', [0, 1, 2]);
   show(link, vnnMap);
-  show('answering', vnnMap);
+  show('connected', vnnMap);
   return { pnn, resets, note: sent[0] };
 }
 
