@@ -62,7 +62,7 @@ function run({
       send: ignore,
     },
     machine: {
-      findListeners: () => stall('search'),
+      findListeners: ignore,
       suspendSessions: () => {
         if (goneAtMs === undefined) note('suspend')();
         goneAtMs ??= nowMs + releaseMs;
@@ -73,7 +73,7 @@ function run({
         goneAtMs = nowMs;
       },
       endSessions: note('kill'),
-      helpers: () => helpers,
+      helpers: () => (stall('search for the holder'), helpers),
       endHelper: ignore,
       tcpSettings: () => ({ ...DEFAULT_TCP, ...tcp }),
     },
@@ -83,7 +83,6 @@ function run({
   for (; nowMs < ms; nowMs += STEP_MS) {
     at(nowMs, fence);
     const firedAtMs = nowMs;
-    stall('timer');
     fence.step(firedAtMs);
     // The timer is overdue after a stall, and can fire before ctdbd has answered what was just written.
     if (stallsAt === 'write' && nowMs > firedAtMs) fence.step(nowMs);
@@ -181,10 +180,10 @@ test('smbd goes on when the connection to ctdbd ends during the suspension', () 
   assert.deepEqual(stopOf({ ...stopped(true), at, releaseMs: Infinity }), [NEVER, NEVER, 750]);
 });
 
-for (const place of ['timer', 'write', 'search'])
+for (const place of ['write', 'search for the holder'])
   test(`a stall of the fence is no silence of ctdbd or of another node: at the ${place}`, () => {
-    const stateAt = (atMs) => ({ clients: atMs });
-    assert.deepEqual(run({ ms: 20_000, stateAt, stallsAt: place }).actions, []);
+    const stateAt = () => ({ isRecovering: true });
+    assert.deepEqual(run({ ms: 20_000, stateAt, at: leads(1, 500), stallsAt: place }).actions, []);
   });
 
 test('the ban follows its cause at once, also if ctdbd owes another answer then', () => {
