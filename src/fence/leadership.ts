@@ -13,21 +13,35 @@ interface Lead extends Pick<Observation, 'lockAgeMs' | 'leader' | 'lastLeader' |
   readonly holderPnn: number | undefined;
 }
 
+/** The last broadcast that has named a leader. */
+export interface Broadcast {
+  readonly pnn: number;
+  readonly atMs: number;
+  /** An election has begun since; or it names this node, whose leader role has been turned off since. */
+  readonly isOver: boolean;
+  /** The last time that a broadcast has named another node than the last leader. */
+  readonly change: { readonly from: number | undefined; readonly atMs: number } | undefined;
+}
+
 export class Leadership {
   readonly #now: () => number;
   #state: DaemonState | undefined;
-  #lock: LockView | undefined;
-  /** The holder's node, and since when each reading has shown it; before the first, since when the lock is read. */
-  #read: { readonly pnn?: number | undefined; readonly sinceMs: number } = { sinceMs: 0 };
-  #broadcast: { readonly pnn: number; readonly atMs: number } | undefined;
+  #broadcast: Broadcast | undefined;
+  /** The node of the last broadcast, or a holder that etcd has shown since. */
   #lastLeader: number | undefined;
-  /** The last change of the leader that a broadcast has shown. */
-  #change: { readonly from: number | undefined; readonly atMs: number } | undefined;
-  #claimsLead = false;
   #hasBroadcasts = false;
+  /** `sinceMs`: each reading since then has shown the holder on `pnn`. Before the first reading, when it was asked for. */
+  #lock: { readonly view?: LockView; readonly pnn?: number | undefined; readonly sinceMs: number } = {
+    sinceMs: 0,
+  };
 
   constructor(now: () => number) {
     this.#now = now;
+  }
+
+  /** The broadcast of the node that CTDB takes for its leader. Undefined during an election. */
+  get current(): Broadcast | undefined {
+    return this.#broadcast?.isOver === false ? this.#broadcast : undefined;
   }
 
   get lastLeader(): number | undefined {
@@ -40,49 +54,57 @@ export class Leadership {
 
   onState(state: DaemonState): void {
     this.#state = state;
-    if (!state.mayLead) this.#claimsLead = false;
+    if (!state.mayLead && this.current?.pnn === state.pnn) this.#endLead();
   }
 
   /** @param pnn undefined in an election */
   onBroadcast(pnn: number | undefined): void {
-    this.#claimsLead = pnn !== undefined && pnn === this.#state?.pnn;
     this.#hasBroadcasts = true;
-    if (pnn === undefined) return;
-    this.#broadcast = { pnn, atMs: this.#now() };
-    if (pnn !== this.#lastLeader) this.#change = { from: this.#lastLeader, atMs: this.#broadcast.atMs };
+    if (pnn === undefined) {
+      this.#endLead();
+      return;
+    }
+    const atMs = this.#now();
+    const change = pnn === this.#lastLeader ? this.#broadcast?.change : { from: this.#lastLeader, atMs };
+    this.#broadcast = { pnn, atMs, isOver: false, change };
     this.#lastLeader = pnn;
   }
 
   /** Forgets the lock, because the fence starts to read it anew. */
   resetLock(): void {
-    this.#lock = undefined;
-    this.#read = { sinceMs: this.#now() };
+    this.#lock = { sinceMs: this.#now() };
   }
 
   onLock(view: LockView): void {
-    this.#lock = view;
     const pnn = nodeOfHolder(view.holder?.record, this.#state?.nodes ?? [])?.pnn;
-    if (pnn !== this.#read.pnn) this.#read = { pnn, sinceMs: view.sentAtMs };
-    // No broadcast crosses a cut. Another holder counts only when its own fence has had time to see it, or both would take the
-    // other for the last leader, and win a tie.
-    const isKnownThere = pnn === this.#state?.pnn || view.sentAtMs - this.#read.sinceMs >= PING_MS + QUIET_MS;
+    const sinceMs = pnn === this.#lock.pnn ? this.#lock.sinceMs : view.sentAtMs;
+    this.#lock = { view, pnn, sinceMs };
+    // Across a cut, only etcd shows a new leader. Another node counts as such only when its own fence has had time to see that
+    // too. Otherwise each of the two could take the other for the last leader, and both would win a tied vote.
+    const isKnownThere = pnn === this.#state?.pnn || view.sentAtMs - sinceMs >= PING_MS + QUIET_MS;
     if (pnn !== undefined && isKnownThere) this.#lastLeader = pnn;
   }
 
   observe(nowMs: number): Lead {
-    const [broadcast, lock] = [this.#broadcast, this.#lock];
+    const [broadcast, { view: lock, pnn: holderPnn, sinceMs }] = [this.#broadcast, this.#lock];
     const sender = broadcast !== undefined && nowMs - broadcast.atMs < NEWS_MS ? broadcast.pnn : undefined;
-    // A leader that is younger than the reading of a free lock is not one without the lock.
+    // A node can take the lock and broadcast after the fence has read the lock as free. Until the next reading, the fence ignores
+    // that change of the leader, or it would take the new one for a leader that has lost its lock.
     const freeAtMs = lock !== undefined && lock.holder === undefined ? lock.sentAtMs : Infinity;
-    const change = (this.#change?.atMs ?? -Infinity) >= freeAtMs ? this.#change : undefined;
+    const change = (broadcast?.change?.atMs ?? -Infinity) >= freeAtMs ? broadcast?.change : undefined;
+    const namesThisNode = this.current !== undefined && this.current.pnn === this.#state?.pnn;
     return {
       lock,
-      holderPnn: this.#read.pnn ?? sender,
-      claimsLead: this.#claimsLead && change === undefined,
-      lockAgeMs: nowMs - (lock?.sentAtMs ?? this.#read.sinceMs),
+      holderPnn: holderPnn ?? sender,
+      claimsLead: namesThisNode && change === undefined,
+      lockAgeMs: nowMs - (lock?.sentAtMs ?? sinceMs),
       leader: this.#state?.isRecovering === false ? sender : undefined,
       lastLeader: change?.from ?? this.#lastLeader,
       hasBroadcasts: this.#hasBroadcasts,
     };
+  }
+
+  #endLead(): void {
+    if (this.#broadcast !== undefined) this.#broadcast = { ...this.#broadcast, isOver: true };
   }
 }

@@ -66,11 +66,7 @@ export const MUTATIONS = [
     'const FIRST_PING_MS = 1_250;',
     'const FIRST_PING_MS = Infinity;',
   ),
-  leadership(
-    'a leader that has resigned claims the lead',
-    'if (!state.mayLead) this.#claimsLead = false;',
-    '',
-  ),
+  leadership('a leader that has resigned claims the lead', '!state.mayLead && ', 'false && '),
   link('an old note counts for ever', 'nowMs - NEWS_MS, quietSinceMs', '-Infinity, quietSinceMs'),
   observer('a renewal from before the silence counts', 'Math.max(-Infinity, ...quietSinceMs)', '-Infinity'),
   lockWatch('a new raft leader counts as a renewal', 'sample.raftTerm !== baseline.raftTerm', 'false'),
@@ -183,7 +179,7 @@ export const MUTATIONS = [
   stepDown('an unhealthy holder waits for ever', 'OFFER_MS = 20_000', 'OFFER_MS = 300_000'),
   leadership(
     'a new leader takes itself for one without the lock',
-    'this.#claimsLead && change === undefined',
-    'this.#claimsLead',
+    'namesThisNode && change === undefined',
+    'namesThisNode',
   ),
 ];
