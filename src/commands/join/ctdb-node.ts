@@ -14,7 +14,7 @@ import { ctdbFile, type Environment } from '../../ctdb/files/paths.ts';
 import { type Profile, PROFILES } from '../../ctdb/profiles.ts';
 import { outputOf } from '../../ctdb/tool/run.ts';
 import { nodeTimeoutOf, readTunables } from '../../ctdb/tool/tunables.ts';
-import { longestRefreshMs } from '../../fence/timing.ts';
+import { longestVisibleRefreshMs } from '../../fence/timing.ts';
 import { insisting, mustReadCtdbConf, readRunningLock } from '../../setup/ask-ctdb.ts';
 import {
   ACCEPTED_WARNINGS,
@@ -230,7 +230,7 @@ async function warnOfKeepalive(
 ): Promise<void> {
   const tunables = await readAsTunables(content, run, env);
   const refreshMs = config.get('refresh') ?? defaultRefreshMs(config.get('lock_ttl'));
-  if (refreshMs <= longestRefreshMs(nodeTimeoutOf(tunables).earliestMs)) return;
+  if (refreshMs <= longestVisibleRefreshMs(nodeTimeoutOf(tunables).earliestMs)) return;
   plan.warnings.push({
     id: 'join-keepalive',
     message: `this site's KeepaliveInterval=${tunables.KeepaliveInterval} and KeepaliveLimit=${tunables.KeepaliveLimit} leave the fence too little time with refresh = ${refreshMs / 1_000}, so the loss of one node would stop healthy ones`,
