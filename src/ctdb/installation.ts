@@ -87,7 +87,7 @@ function programsOfEventd(pid: string): string | undefined {
   return `${join(ctdbd, '../../bin')}:${dirname(readlinkSync(`/proc/${pid}/exe`))}`;
 }
 
-/** Any user can call a program ctdbd, and the paths of a container's ctdbd mean nothing here. */
+/** The name is not enough: any user can name a program ctdbd, and the paths of a container's ctdbd mean nothing here. */
 function isRootHere(pid: string): boolean {
   const [ours, theirs] = [statSync('/'), statSync(`/proc/${pid}/root`)];
   return (

@@ -14,7 +14,7 @@ export interface Profile {
 // is cut off much sooner, so this can be a day.
 const DROP_ALL_IPS_S = 86_400;
 
-// After a recovery, CTDB puts the next one off for this long. With its 10 s, a second fault soon after the first waits that out.
+// After a recovery, CTDB puts the next one off for this long. With its default of 10 s, a second fault would wait longer.
 const RERECOVERY_S = 2;
 
 export const PROFILES = {

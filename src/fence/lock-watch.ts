@@ -58,7 +58,7 @@ export class RenewalDetector {
       this.#restart(sample, baseline.sentAtMs);
     this.#lastSentAtMs = sentAtMs;
     if (holder === null) return { sentAtMs };
-    // Another program than a helper leads no CTDB.
+    // The key of another program counts as a dead holder's, because no CTDB leads with it.
     const record = this.#record;
     const hasMissedRenewal =
       record === null || sentAtMs - this.#watchedSinceMs >= record.refreshMs + RENEWAL_SHOWS_MS;

@@ -15,7 +15,7 @@ const FIRST_PING_MS = 1_250;
 // The tunables of a ctdbd that has never answered are unknown. This is the keepalive of the fast profile.
 const ASSUMED_LIMITS = limitsOf(6_000);
 
-/** A banned node has no recovery either, but may have served before its ban. */
+/** A node that is banned while it starts counts as running, because it may have served before the ban. */
 function stageOf(state: DaemonState | undefined): Self['stage'] {
   if (state === undefined) return 'unknown';
   if (state.runState !== 'starting') return state.runState;
@@ -233,7 +233,8 @@ export class Observer {
     const { holder } = lock;
     if (holder === undefined) return undefined;
     if (holder.hasMissedRenewal) return { pnn, isRenewing: false };
-    // After a stall there is no time to see a renewal. The other nodes see the same young lease, and stop for it.
+    // A holder that wakes from a stall has no time to watch its own renewal. It counts a young lease as renewed, because the
+    // other nodes do so too, and stop.
     if (pnn === this.#state?.pnn && holder.isFresh && this.hasOverslept(nowMs))
       return { pnn, isRenewing: true };
     // A renewal from before its node fell silent does not tell a partition from a death.

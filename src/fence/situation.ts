@@ -19,7 +19,7 @@ export interface Situation extends Lock {
   readonly isCtdbdLost: boolean;
   /** Others have stopped or banned it, or an earlier fence has, and this fence has not ended its sessions yet. */
   readonly isNewlyInactive: boolean;
-  /** A node that it had lost is back, both have served throughout, and the other ranks higher. */
+  /** A lost node is connected again. Both have served meanwhile, and the other has the higher rank (`resets.ts`). */
   readonly yieldsAfterReset: boolean;
   /** It holds the lock, is unhealthy, and has lost all other nodes. */
   readonly stepsDown: boolean;
@@ -29,7 +29,7 @@ export interface Situation extends Lock {
   readonly countsAsFree: boolean;
   /** A lost node reaches a third node, and ranks above this one. */
   readonly isOutranked: boolean;
-  /** This node neither serves nor may lead, and could outrank a lost node that may. */
+  /** This node neither serves nor may lead, and a lost node lives. If that one yielded, no node might take the lock. */
   readonly blocksCandidate: boolean;
   readonly losesVote: boolean;
 }
@@ -76,7 +76,7 @@ function lockOf(facts: Facts, moment: Moment, unreachable: readonly Peer[]): Loc
   const { limits, self, holder, leader, lockAgeMs } = facts;
   const isGivenUp = moment === 'given-up';
   const sideOf = (pnn: number | undefined): Lock['holder'] => {
-    // A holder on this side would have named itself by its broadcast, if CTDB has any.
+    // The record names no node, and no broadcast does. So the holder is on the other side, unless this CTDB has no broadcasts.
     if (pnn === undefined) return isGivenUp && !facts.hasBroadcasts ? 'reachable' : 'unreachable';
     if (pnn === self.pnn) return 'self';
     return unreachable.some((peer) => peer.pnn === pnn) ? 'unreachable' : 'reachable';
@@ -96,7 +96,7 @@ function lockOf(facts: Facts, moment: Moment, unreachable: readonly Peer[]): Loc
  */
 function outranks({ pnn, standing }: Peer, self: Self): boolean {
   if (standing === undefined) return false;
-  // A stopped node says that it is inactive for some time to come, and only a ban makes that true.
+  // A stopped node yields, and is banned: it has told the other that it stays inactive, and `ctdb continue` can come at once.
   if (standing === 'inactive' || self.isStopped) return self.isStopped;
   return (standing === 'serving') === self.isServing ? pnn < self.pnn : standing === 'serving';
 }
@@ -112,6 +112,6 @@ function winsVote({ self, peers, lastLeader }: Facts, unreachable: readonly Peer
   const near =
     peers.filter((peer) => peer.hasVote && !unreachable.includes(peer)).length + Number(self.hasVote);
   const silent = unreachable.filter(({ hasVote, link }) => hasVote && link !== 'closed');
-  // Of two halves, the one wins that would be left if the last leader had died.
+  // In a tie, the half without the last leader wins. That is the half that is left if the leader has died.
   return near > silent.length || (near === silent.length && silent.some(({ pnn }) => pnn === lastLeader));
 }

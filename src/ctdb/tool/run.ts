@@ -1,5 +1,5 @@
 /**
- * The folder `ctdb` has all that this program knows of CTDB: its files, its tools, and ctdbd's socket (`control.ts`). It
+ * The folder `ctdb` has all that this program knows of CTDB: its `files`, its `tool`, and ctdbd's `socket`. It
  * decides nothing about who holds the lock. This file runs the tool `ctdb`, always with a timeout.
  */
 import type { CommandOutcome, RunCommand } from '../../base/command.ts';

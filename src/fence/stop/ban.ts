@@ -2,7 +2,8 @@
 import type { Daemon, DaemonState } from '../../ctdb/socket/control-port.ts';
 import { BAN_S, ETCD_TIMEOUT_MS, RENEW_MS, STEP_MS } from '../timing.ts';
 
-// Longer than a fence on the other side can overlook that this node has taken the lock, also just before the next renewal.
+// A fence on the other side needs up to ETCD_TIMEOUT_MS and three steps to see that this node has taken the lock. The deferral
+// has to last that long from any moment until it is renewed.
 const DEFER_S = Math.ceil((ETCD_TIMEOUT_MS + RENEW_MS + 3 * STEP_MS) / 1_000);
 
 export type BanPort = Pick<Daemon, 'ban' | 'deferRecovery' | 'flush'>;
