@@ -10,7 +10,7 @@ const WRITE_BACK_MS = 6_000;
 const RELEASE_MS = 3_000;
 
 // For how long smbd may be suspended: when a session has locked a record, and otherwise.
-const LONGEST_MS = { locking: 4_000, other: 10_500 };
+const LONGEST_MS = { locking: 4_500, other: 10_500 };
 
 export class ModelSessions {
   /** Since when clients have had files open here, and write to them. */

@@ -13,6 +13,9 @@ const DIAL_MS = 1_000;
 // A connection that is back sooner may not be noticed ("What remains" in docs/limits.md).
 const AWAY_MS = 375;
 
+// From the thaw of the databases until the takeover run has moved an address. Each node checks the lock in between.
+const TAKEOVER_MS = 500;
+
 // CTDB gets one second to release the addresses, also when the other nodes have taken them over.
 const RELEASE_MS = 1_250;
 
@@ -204,10 +207,12 @@ export class Model {
     // Addresses move only after a recovery without their node.
     if (
       isGivenUp &&
+      one.generation !== undefined &&
       !one.members.includes(other.pnn) &&
       other.hasAddresses &&
       !other.isPaused &&
-      nowMs > Math.max(this.excusedUntilMs, other.sessions.suspendedAtMs + RELEASE_MS)
+      nowMs >
+        Math.max(this.excusedUntilMs, one.generation + TAKEOVER_MS, other.sessions.suspendedAtMs + RELEASE_MS)
     )
       if (other.isHung || other.ban !== undefined) this.fail(`node ${other.pnn} keeps its addresses`);
   }

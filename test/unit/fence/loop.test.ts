@@ -166,12 +166,12 @@ const stopped = (isFrozen) => ({
 
 for (const [name, scene, releaseMs, expected] of [
   ['CTDB releases the addresses of a node that is cut off', cutOff({}), 750, [0, NEVER, 750]],
-  ['the fence removes those that the others can take over', cutOff({}), Infinity, [0, 1_500, 1_750]],
-  ['that is later with the default keepalive', cutOff({ deadMs: 25_000 }), Infinity, [0, 3_000, 3_250]],
+  ['the fence removes those that the others can take over', cutOff({}), Infinity, [0, 2_000, 2_250]],
+  ['that is later with the default keepalive', cutOff({ deadMs: 25_000 }), Infinity, [0, 3_500, 3_750]],
   ['after a reset CTDB gets one second', RESET, Infinity, [0, 1_000, 1_250]],
   ['the addresses of a stopped node are left to CTDB', stopped(true), 6_000, [NEVER, NEVER, 6_000]],
   ['its sessions end although an address stays', stopped(true), Infinity, [NEVER, NEVER, 10_000]],
-  ['they end sooner if they keep a database from freezing', stopped(false), Infinity, [NEVER, NEVER, 3_500]],
+  ['they end sooner if they keep a database from freezing', stopped(false), Infinity, [NEVER, NEVER, 4_000]],
 ])
   test(`in a stop: ${name}`, () => assert.deepEqual(stopOf({ ...scene, releaseMs }), expected));
 
