@@ -1,5 +1,6 @@
 // What docs/containers.md says of containers, with podman and runc: two nodes of CTDB in containers on the network of this test.
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -29,10 +30,13 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     ...['--root', join(folder, 'storage'), '--runroot', join(folder, 'run')],
     ...['--runtime', 'runc', '--cgroup-manager', 'cgroupfs'],
   ];
+  const removeAll = () => [...storage(), 'rm', '--all', '--force', '--time', '0'];
   const nodes = [1, 2].map((number) => ({ name: `ctdb${number}`, address: `127.0.1.${number}` }));
 
   before(async () => {
     folder = await temporaryDirectory('podman');
+    // Containers would outlive an interrupted test. They go first, while their storage is still there.
+    process.prependListener('exit', () => spawnSync('podman', removeAll()));
     etcd = await EtcdCluster.start();
     const root = join(CHECKOUT, '.cache/ctdb/bookworm');
     const tar = join(folder, 'root.tar');
@@ -65,7 +69,7 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     }
   });
   after(async () => {
-    await run('podman', [...storage(), 'rm', '--all', '--force', '--time', '0'], { limitMs: LIMIT_MS });
+    await run('podman', removeAll(), { limitMs: LIMIT_MS });
     await run('podman', [...storage(), 'rmi', '--all', '--force'], { limitMs: LIMIT_MS });
     await etcd.stop();
   });
