@@ -24,7 +24,14 @@ test/setup.sh "${setup_options[@]}"
 exec 8>"$cache/ctdb.lock"
 flock 8
 . test/setup/apt.sh
-install_debian_packages debootstrap debian-archive-keyring iptables util-linux
+install_debian_packages iptables util-linux
+
+finish_root() {
+  # In Debian 11, CTDB's helpers are elsewhere.
+  if [ ! -e "$1/usr/libexec/ctdb" ]; then (cd "$1/usr/libexec" && ln -s ../lib/*/ctdb .); fi
+  # The mount points of a node's own files, and of the files that all nodes share.
+  mkdir -p "$1"/run/samba/ctdb "$1"/shared "$1"/var/log/ctdb
+}
 
 # Makes .cache/ctdb/CODENAME, a root file system with ctdb.
 # Reads and sets `keyring`, because each release of Debian ships the keys that sign the next.
@@ -33,28 +40,11 @@ make_root() {
   # Only bookworm has a client library for the helper in Python, which speaks etcd's protocol v2. Samba's clients run there too.
   if [ "$codename" = bookworm ]; then packages+=,python3-etcd,samba,smbclient,iptables,ethtool; fi
   if [ "$codename" != "$1" ]; then packages+=,samba,iptables,ethtool; fi
-  if [ ! -e "$root/.complete" ]; then
-    say "making a root with the ctdb of $codename"
-    rm -rf "$root.new" "${root:?}"
-    # Names of releases younger than debootstrap itself all mean the same script.
-    local script=/usr/share/debootstrap/scripts/$codename
-    if [ ! -e "$script" ]; then script=/usr/share/debootstrap/scripts/sid; fi
-    debootstrap --variant=minbase --keyring="$keyring" --include="$packages" \
-      "$codename" "$root.new" "$mirror" "$script" >"$cache/ctdb/$codename.log" 2>&1 ||
-      fail "debootstrap $codename failed, see $cache/ctdb/$codename.log"
-    # In Debian 11, CTDB's helpers are elsewhere.
-    if [ ! -e "$root.new/usr/libexec/ctdb" ]; then (cd "$root.new/usr/libexec" && ln -s ../lib/*/ctdb .); fi
-    rm -rf "$root.new"/var/cache/apt/archives/*.deb "$root.new"/var/lib/apt/lists/*
-    # The mount points of a node's own files, and of the files that all nodes share.
-    mkdir -p "$root.new"/run/samba/ctdb "$root.new"/shared "$root.new"/var/log/ctdb
-    touch "$root.new/.complete"
-    mv "$root.new" "$root"
-  fi
+  bootstrap_root "$root" "$codename" "$packages" "$keyring" finish_root
   say "ctdb of $codename is $(dpkg-query --admindir="$root/var/lib/dpkg" -W -f '${Version}' ctdb)"
   keyring=$(find "$root/usr/share/keyrings" -name 'debian-archive-keyring.*' | sort | head -n 1)
 }
 
 mkdir -p "$cache/ctdb"
-mirror=$(debian_mirror)
-keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+keyring=
 for release in "${releases[@]}"; do make_root "$release"; done

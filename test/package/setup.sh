@@ -24,7 +24,7 @@ test/ctdb/setup.sh "$@" "${releases[@]}"
 exec 7>"$cache/package.lock"
 flock 7
 . test/setup/apt.sh
-install_debian_packages apt-utils binutils checkpolicy cpio createrepo-c debootstrap dnf gpg lintian mandoc man-db rpm rpmlint semodule-utils strace util-linux xz-utils
+install_debian_packages apt-utils binutils checkpolicy cpio createrepo-c dnf gpg lintian mandoc man-db rpm rpmlint semodule-utils strace util-linux xz-utils
 
 # The keys that sign release $1: each release's are in its root with ctdb, older ones are this machine's.
 keyring_of() {
@@ -34,19 +34,7 @@ keyring_of() {
 }
 
 # Makes .cache/package/CODENAME, a root file system with the least that Debian calls a system.
-make_clean_root() {
-  local codename=$1 root=$cache/package/$1 keyring script=/usr/share/debootstrap/scripts/$1
-  if [ -e "$root/.complete" ]; then return; fi
-  say "making a clean root of $codename"
-  keyring=$(keyring_of "$codename")
-  if [ ! -e "$script" ]; then script=/usr/share/debootstrap/scripts/sid; fi
-  rm -rf "$root.new" "${root:?}"
-  debootstrap --variant=minbase --keyring="$keyring" "$codename" "$root.new" "$mirror" "$script" \
-    >"$cache/package/$codename.log" 2>&1 || fail "debootstrap $codename failed, see $cache/package/$codename.log"
-  rm -rf "$root.new"/var/cache/apt/archives/*.deb "$root.new"/var/lib/apt/lists/*
-  touch "$root.new/.complete"
-  mv "$root.new" "$root"
-}
+make_clean_root() { bootstrap_root "$cache/package/$1" "$1" '' "$(keyring_of "$1")"; }
 
 # Fetches the package ctdb that is in the root with ctdb, as .cache/package/CODENAME-ctdb.deb.
 fetch_ctdb() {

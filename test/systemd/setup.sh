@@ -13,17 +13,10 @@ mkdir -p "$cache/systemd"
 exec 8>"$cache/systemd/lock"
 flock 8
 . test/setup/apt.sh
-install_debian_packages debootstrap debian-archive-keyring iproute2 iptables util-linux
+install_debian_packages iproute2 iptables util-linux
 
 downloads=(etcd-server etcd-client samba samba-vfs-modules smbclient ethtool rsync openssh-server)
-
-make_root() {
-  rm -rf "$root.new"
-  debootstrap --variant=minbase --include=systemd,systemd-sysv,systemd-container,dbus,ctdb,iproute2,procps,openssl \
-    "$codename" "$root.new" "$(debian_mirror)" /usr/share/debootstrap/scripts/sid &&
-    rm "$root.new"/var/cache/apt/archives/*.deb &&
-    mv "$root.new" "$root"
-}
+packages=systemd,systemd-sysv,systemd-container,dbus,ctdb,iproute2,procps,openssl
 
 download() {
   local apt=(apt-get -qy -o Dir="$root" -o Dir::State::status="$root/var/lib/dpkg/status")
@@ -33,7 +26,6 @@ download() {
 for codename in bookworm trixie; do
   root=$cache/systemd/$codename
   if grep -qsxF "${downloads[*]}" "$root/downloads"; then continue; fi
-  say "making a root with the systemd of $codename"
-  { { [ -e "$root" ] || make_root; } && download; } >"$root.log" 2>&1 ||
-    fail "cannot make the root of $codename, see $root.log"
+  [ -e "$root" ] || bootstrap_root "$root" "$codename" "$packages"
+  download >>"$root.log" 2>&1 || fail "cannot download the packages of $codename, see $root.log"
 done

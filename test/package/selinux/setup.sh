@@ -13,7 +13,7 @@ test/package/setup.sh "$@"
 exec 6>"$cache/selinux.lock"
 flock 6
 . test/setup/apt.sh
-install_debian_packages checkpolicy cpio debootstrap e2fsprogs openssl rpm semodule-utils util-linux
+install_debian_packages checkpolicy cpio e2fsprogs openssl rpm semodule-utils util-linux
 mirror=$(debian_mirror)
 mkdir -p "$cache/selinux"
 
@@ -30,18 +30,13 @@ if [ ! -e "$cache/selinux/linux.uml" ]; then
   rm -rf "$state"
 fi
 
-root=$cache/selinux/bookworm
-if [ ! -e "$root/.complete" ]; then
-  say 'making the guest'
-  packages=systemd-sysv,udev,dbus,kmod,selinux-basics,selinux-policy-default,policycoreutils,policycoreutils-python-utils
-  packages+=,auditd,ctdb,etcd-server,etcd-client,iproute2,procps,samba-common-bin,netbase
-  rm -rf "$root.new" "${root:?}"
-  debootstrap --variant=minbase --keyring=/usr/share/keyrings/debian-archive-keyring.gpg --include="$packages" \
-    bookworm "$root.new" "$mirror" >"$cache/selinux/bookworm.log" 2>&1 || fail "debootstrap failed, see $cache/selinux/bookworm.log"
-  rm -rf "$root.new"/var/cache/apt/archives/*.deb "$root.new"/var/lib/apt/lists/* "$root.new/etc/resolv.conf"
-  # setfiles needs /proc, which debootstrap leaves mounted or not.
-  unshare --mount bash -c 'mountpoint -q "$0/proc" || mount -t proc proc "$0/proc"; exec chroot "$0" "$@"' "$root.new" \
+label_root() {
+  rm -f "$1/etc/resolv.conf"
+  # setfiles needs /proc.
+  unshare --mount bash -c 'mount -t proc proc "$0/proc" && exec chroot "$0" "$@"' "$1" \
     /sbin/setfiles -F -e /proc -e /sys -e /dev /etc/selinux/default/contexts/files/file_contexts /
-  touch "$root.new/.complete"
-  mv "$root.new" "$root"
-fi
+}
+
+packages=systemd-sysv,udev,dbus,kmod,selinux-basics,selinux-policy-default,policycoreutils,policycoreutils-python-utils
+packages+=,auditd,ctdb,etcd-server,etcd-client,iproute2,procps,samba-common-bin,netbase
+bootstrap_root "$cache/selinux/bookworm" bookworm "$packages" '' label_root
