@@ -83,13 +83,6 @@ void describe('an error', () => {
     assert.match(helper.stderrLines[0] ?? '', /lock_tll.*lock_ttl/);
   });
 
-  test('no lock name: neither netbios_name nor testparm', async () => {
-    await using bench = await LockBench.make(cluster, { netbios_name: undefined });
-    const { stderr: text } = await failed(bench, { env: { PATH: '/nonexistent' } });
-    assert.match(text, /netbios_name/);
-    assert.deepEqual(await bench.leftovers(), []);
-  });
-
   test('the parent has died before the helper looks, and PID 1 has adopted it', async () => {
     await using bench = await LockBench.make(cluster);
     const [command = '', ...args] = inPidNamespace('asInit');
@@ -114,6 +107,13 @@ void describe('an error that takes its time [real time]', { concurrency: 3 }, ()
     assertWithin(ANSWER_MS, helper.tookMs);
     return helper.stderr;
   }
+
+  test('no lock name: neither netbios_name nor testparm', async () => {
+    await using bench = await LockBench.make(cluster, { netbios_name: undefined });
+    const text = await failedInTime(bench, { env: { PATH: '/nonexistent' } });
+    assert.match(text, /netbios_name/);
+    assert.deepEqual(await bench.leftovers(), []);
+  });
 
   test('no lock name: testparm hangs', async () => {
     await using bench = await LockBench.make(cluster, { netbios_name: undefined });

@@ -99,6 +99,7 @@ void describe('the fence', { concurrency: 4 }, () => {
     test(`with fence = ${fence}, a leader that is stopped resigns, and ${fence === 'yes' ? 'ends' : 'keeps'} its sessions`, async () => {
       await using ctdbd = await startNode({ fence });
       const smbd = await ctdbd.startSmbd();
+      await ctdbd.rounds(3); // until it has read its file, a fence counts as enabled
       ctdbd.set({ flags: [STOPPED, 0, 0], generation: 1 });
       await ctdbd.until('it resigns', () => ctdbd.state.resignations > 0);
       if (fence === 'yes') await ctdbd.until('the session is killed', () => !isRunning(smbd.session));

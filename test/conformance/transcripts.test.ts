@@ -123,7 +123,7 @@ void describe('what CTDB sees of the helper', () => {
     assert.deepEqual(await bench.leftovers(), []);
   });
 
-  test('five contenders at once: one holds, four are told so', async () => {
+  test('five contenders at once: one holds, four are told so [real time]', async () => {
     await using bench = await LockBench.make(cluster);
     const helpers = await Promise.all(Array.from({ length: 5 }, () => bench.run()));
     const answers = await Promise.all(helpers.map((helper) => helper.answer()));
