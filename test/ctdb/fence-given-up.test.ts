@@ -1,5 +1,6 @@
 // Other ways than a silent keepalive in which CTDB stops counting a node, and what the fence needs to be ahead of them.
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../support/wait.ts';
 import { optionsOf } from './support/bed.ts';
@@ -135,13 +136,27 @@ stage('with the default profile', { profile: 'default' }, (scene) => {
   );
 });
 
-const withRetries = (ctdb) => Promise.all(ctdb.nodes.map((node) => node.sysctl('ipv4.tcp_retries2', 5)));
-
-stage('with tcp_retries2 = 5', { profile: 'default', prepare: withRetries }, (scene) =>
-  scene.long('a follower stops before the kernel ends its connections', (trial, play) =>
-    play(followerIsCutOff(trial, 'nodes')),
-  ),
-);
+for (const settings of [
+  { tcp_retries2: 5 },
+  { tcp_rto_max_ms: 1_000 },
+  { tcp_keepalive_time: 5, tcp_keepalive_intvl: 1, tcp_keepalive_probes: 5 },
+]) {
+  const entries = Object.entries(settings);
+  // tcp_rto_max_ms came with Linux 6.15.
+  if (!entries.every(([name]) => existsSync(`/proc/sys/net/ipv4/${name}`))) continue;
+  const prepare = async (ctdb) => {
+    for (const node of ctdb.nodes)
+      for (const [name, value] of entries) await node.sysctl(`ipv4.${name}`, value);
+  };
+  stage(
+    `with ${entries.map((entry) => entry.join(' = ')).join(', ')}`,
+    { profile: 'default', prepare },
+    (scene) =>
+      scene.long('a follower stops before the kernel ends its connections', (trial, play) =>
+        play(followerIsCutOff(trial, 'nodes')),
+      ),
+  );
+}
 
 stage(
   'with ControlTimeout = 15',

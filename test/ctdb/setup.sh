@@ -24,7 +24,7 @@ test/setup.sh "${setup_options[@]}"
 exec 8>"$cache/ctdb.lock"
 flock 8
 . test/setup/apt.sh
-install_debian_packages iptables util-linux
+install_debian_packages iptables util-linux vmtouch
 
 finish_root() {
   # In Debian 11, CTDB's helpers are elsewhere.
