@@ -33,7 +33,9 @@ async function startStandIn(trial, node, database, ...args) {
   for (const name of ['smbd-stand-in.py', 'lock-record.py'])
     await copyFile(new URL(`./support/${name}`, import.meta.url), join(trial.ctdb.shared, name));
   const words = ['/shared/smbd-stand-in.py', database, ...args];
-  const child = spawnTied('nsenter', node.entry('python3', words), { stdio: ['pipe', 'pipe', 'inherit'] });
+  // Below another process: nsenter suspends itself with its child, and would never go on.
+  const entry = node.entry('setsid', ['--fork', '--wait', 'python3', ...words]);
+  const child = spawnTied('nsenter', entry, { stdio: ['pipe', 'pipe', 'inherit'] });
   trial.defer(() => child.stdin.end());
   await within('the stand-in runs', 120_000, once(child.stdout, 'data'));
   const all = node.processes().filter(({ command }) => command.startsWith(`python3 ${words[0]}`));
@@ -145,7 +147,7 @@ stage('with 2,000 stand-ins for sessions', WITHOUT_SMBD, (scene) =>
     const told = tell(other, 'stop');
     await waitFor('it no longer runs', () => processState(last) !== 'S', { withinMs: 20_000, everyMs: 5 });
     const afterMs = Date.now() - (await trial.awaitLine(INACTIVE, [other])).atMs;
-    test.diagnostic(`after ${afterMs} ms`);
+    test.diagnostic(`after ${Math.round(afterMs)} ms`);
     await told;
     await trial.end();
     assert.ok(afterMs <= 450, seconds(afterMs));
