@@ -75,6 +75,7 @@ start_smbd() {
 }
 has_session() { ps -C smbd -o uid=,label= | grep -q '65534 .*:smbd_t:'; }
 has_no_session() { ! has_session && pgrep -x smbd; }
+is_not_suspended() { pgrep -x smbd && ! pgrep --runstates T smbd; }
 has_no_address() { ! ip address show dev lo | grep -q 192.0.2.7; }
 has_not_failed() { ! says fence-failed; }
 
@@ -101,6 +102,7 @@ check 'a session runs in smbd_t' within 60 has_session
 systemctl stop etcd
 check 'the node fences itself without etcd' within 120 says 'Banning this node for 6 seconds'
 check 'the session is killed' within 60 has_no_session
+check 'the rest of smbd goes on' within 60 is_not_suspended
 systemctl start etcd
 check 'and comes back with it' within 120 is_ok
 systemctl restart story-smbd
