@@ -108,8 +108,8 @@ export class Observer {
     const [question, nowMs] = [this.#question, this.#tools.now()];
     const needsPing = nowMs - this.#pingedAtMs >= PING_MS - STEP_MS / 2;
     if (question.kind !== 'none') {
-      // A ctdbd that hangs gets one round of pings, so that the other nodes count as silent too. When it wakes, its state is
-      // read at once, because the other nodes have to learn that this node still serves.
+      // Pings go through ctdbd. One that hangs gets one more round, so that the other nodes count as silent too.
+      // When it wakes, its state is read at once, because the other nodes have to learn that this node still serves.
       if (needsPing && this.#pingedAtMs < question.sentAtMs) this.#pingedAtMs = this.#ping();
       this.ask(onState);
     } else if (needsPing && (!isAtRest || this.#needsSettings(nowMs))) this.ask(onState);

@@ -1,6 +1,8 @@
 // The wiring of the fence: the packed binary below a fake ctdbd. test/fence has the rule, and test/ctdb the real CTDB.
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import { readFenceReport } from '../../src/fence/report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
@@ -180,6 +182,36 @@ void describe('the fence', { concurrency: 4 }, () => {
       await ctdbd.until('it goes on', () => !isRunning(own.session) && suspended(own).length === 0);
       assert.deepEqual([alive(own), alive(foreign)], [['listener', 'notifyd'], ALL_OF_SMBD]);
     });
+
+  test('leaves nothing of smbd suspended when its listener is killed meanwhile', async () => {
+    await using ctdbd = await FakeCtdbd.start({});
+    const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+    const sessions = new Sessions(ctdbd.process.pid, assert.fail);
+    sessions.suspend();
+    process.kill(smbd.listener, 'SIGKILL');
+    await ctdbd.until('the listener is gone', () => !isRunning(smbd.listener));
+    sessions.suspend();
+    sessions.end(false);
+    await ctdbd.until('the rest goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
+  });
+
+  test('keeps the sessions suspended while it cannot find them', async ({ mock }) => {
+    await using ctdbd = await FakeCtdbd.start({});
+    const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+    const failures = [];
+    const sessions = new Sessions(ctdbd.process.pid, (what) => failures.push(what));
+    sessions.findListeners();
+    // Nothing else runs in this process until it is restored.
+    const listing = mock.method(fs, 'readdirSync', () => assert.fail('too many open files'));
+    syncBuiltinESMExports();
+    sessions.suspend();
+    const isLeft = sessions.end(false);
+    listing.mock.restore();
+    syncBuiltinESMExports();
+    await ctdbd.until('smbd is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
+    assert.deepEqual([isLeft, failures.length, sessions.end(false)], [true, 2, false]);
+    await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
+  });
 
   for (const [name, victimsOf] of [
     ['ctdbd', (ctdbd) => [ctdbd.process.pid]],

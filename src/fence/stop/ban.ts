@@ -20,7 +20,7 @@ export class Ban {
     this.#now = now;
   }
 
-  /** The ban was sent to a ctdbd that hangs. Its next state was asked for earlier, and does not show the ban. */
+  /** The ban was sent to a ctdbd that hangs. The state that it owes was asked for before that, and will not show the ban. */
   get isQueued(): boolean {
     return this.#isQueued;
   }
@@ -46,6 +46,7 @@ export class Ban {
 
   /** For a ctdbd that hangs, with its last state. It finds the ban when it wakes. */
   queue(state: DaemonState): void {
+    this.#bannedAtMs = -Infinity; // a running ban can expire during the hang
     this.onState(state, true);
     this.#isQueued = true;
   }

@@ -180,6 +180,21 @@ test('smbd goes on when the connection to ctdbd ends during the suspension', () 
   assert.deepEqual(stopOf({ ...stopped(true), at, releaseMs: Infinity }), [NEVER, NEVER, 750]);
 });
 
+test('no stop begins after the connection to ctdbd has ended', () => {
+  const stateAt = (atMs) => {
+    if (atMs === 1_250) fences[0].close(); // between the step and the reading of the setting
+    return {};
+  };
+  const fences = [];
+  const at = (atMs, fence) => (fences.push(fence), RESET.at(atMs, fence));
+  assert.deepEqual(run({ ms: 1_500, stateAt, at }).actions, []);
+});
+
+test('a ctdbd that hangs just after a renewal of its ban finds another when it wakes', () => {
+  const stateAt = (atMs) => (atMs < 6_250 ? {} : atMs < 6_500 ? { ...INACTIVE, banS: 6 } : undefined);
+  assert.deepEqual(run({ ms: 12_000, stateAt, silentFromMs: 2_000 }).timesOf('ban'), [6_000, 7_250]);
+});
+
 for (const place of ['write', 'search for the holder'])
   test(`a stall of the fence is no silence of ctdbd or of another node: at the ${place}`, () => {
     const stateAt = () => ({ isRecovering: true });
