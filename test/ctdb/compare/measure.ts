@@ -130,7 +130,8 @@ function emptyLogs(node) {
 
 function panicsOf(node) {
   const files = [logOf(node, 'log.smbd'), ...[logOf(node, 'log.smbd.old')].filter(existsSync)];
-  return files.flatMap((file) => readFileSync(file, 'latin1').match(/PANIC \(pid.*/g) ?? []);
+  const lines = files.flatMap((file) => readFileSync(file, 'latin1').match(/PANIC \(pid.*/g) ?? []);
+  return lines.map((line) => `node ${node.pnn}: ${line}`);
 }
 
 /** What is wrong with the files of the clients, if anything. */
@@ -188,6 +189,9 @@ export async function measure(bed, { role, fault, lengthS, limits }) {
   const damage = damageOf(clients);
   const after = await addressesOfAll();
   const events = ctdb.nodes.map((one) => readFileSync(logOf(one, 'address-events'), 'utf8'));
+  // The rivals connect to their node's own address, which it keeps when it is banned. smbd panics at each such connection, with
+  // any lock, so that node's log then says nothing about the clients of public addresses.
+  const areRivalsRefused = trial.judge.lines(BANNED, [trial.third]).length > 0;
   const result = {
     pauseS: Math.max(...seen.map(({ pauseS }) => pauseS)),
     losses: [...textsOf('records lost', 'granted twice'), ...damage],
@@ -197,7 +201,7 @@ export async function measure(bed, { role, fault, lengthS, limits }) {
       ...(wereServed ? [] : [`a client still waited ${HANG_MS / 1_000} s after the takeover or the return`]),
       ...(isFit ? [] : [textsOf('not back')[0] ?? 'the cluster or a client did not come back']),
     ],
-    panics: ctdb.nodes.flatMap(panicsOf),
+    panics: ctdb.others(...(areRivalsRefused ? [trial.third] : [])).flatMap(panicsOf),
     missedEvents: ctdb.nodes.flatMap(({ pnn }) =>
       missedEvents(before[pnn], events[pnn], after[pnn]).map((event) => `${event} on node ${pnn}`),
     ),
