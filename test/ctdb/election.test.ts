@@ -52,27 +52,36 @@ for (const [version, release] of [
     scene.long('the leader leads on after the late broadcast of a former one', async (trial) => {
       const { leader, other, judge } = trial;
       using own = connectTo(leader.socketPath());
+      await own.client.caughtUp(); // ctdbd delivers a message before it acts on the controls that came with it
       own.client.nameLeader(other.pnn);
       const sinceThen = () => own.heard.leaders.slice(own.heard.leaders.indexOf(other.pnn) + 1);
-      await own.until('three broadcasts have followed', () => own.heard.leaders.includes(other.pnn) && sinceThen().length >= 3);
+      await own.until(
+        'three broadcasts have followed',
+        () => own.heard.leaders.includes(other.pnn) && sinceThen().length >= 3,
+      );
       assert.deepEqual([new Set(sinceThen()), judge.lines(/^Start election/)], [new Set([leader.pnn]), []]);
     });
 
     for (const [way, depart] of Object.entries(DEPARTURES))
-      scene.long(`the records of a leader that is no lmaster can be read when it is ${way}`, async (trial, _, test) => {
-        const { leader, other, judge } = trial;
-        await ownRecords(trial);
-        const fromMs = Date.now();
-        const departed = depart(trial, leader);
-        await judge.awaitLine(/^Took cluster lock/, trial.others);
-        const read = (key) => other.run('ctdb', ['-T', '15', 'readkey', 'records.tdb', key]);
-        const statuses = (await Promise.all(KEYS.map(read))).map(({ status }) => status);
-        const afterMs = Date.now() - fromMs;
-        test.diagnostic(`${statuses.filter((status) => status === 0).length} of ${KEYS.length} read after ${seconds(afterMs)}`);
-        await departed;
-        if (way === 'stopped') await leader.ctdb('setlmasterrole', 'on');
-        await trial.end();
-        assert.deepEqual(new Set(statuses), new Set([0]));
-        assert.ok(afterMs <= READABLE_MS || process.env['CTDB_LOCK'] === 'fcntl');
-      });
+      scene.long(
+        `the records of a leader that is no lmaster can be read when it is ${way}`,
+        async (trial, _, test) => {
+          const { leader, other, judge } = trial;
+          await ownRecords(trial);
+          const fromMs = Date.now();
+          const departed = depart(trial, leader);
+          await judge.awaitLine(/^Took cluster lock/, trial.others);
+          const read = (key) => other.run('ctdb', ['-T', '15', 'readkey', 'records.tdb', key]);
+          const statuses = (await Promise.all(KEYS.map(read))).map(({ status }) => status);
+          const afterMs = Date.now() - fromMs;
+          test.diagnostic(
+            `${statuses.filter((status) => status === 0).length} of ${KEYS.length} read after ${seconds(afterMs)}`,
+          );
+          await departed;
+          if (way === 'stopped') await leader.ctdb('setlmasterrole', 'on');
+          await trial.end();
+          assert.deepEqual(new Set(statuses), new Set([0]));
+          assert.ok(afterMs <= READABLE_MS || process.env['CTDB_LOCK'] === 'fcntl');
+        },
+      );
   });

@@ -13,7 +13,7 @@ const DIAL_MS = 1_000;
 // A connection that is back sooner may not be noticed ("What remains" in docs/limits.md).
 const AWAY_MS = 375;
 
-// From the thaw of the databases until the takeover run has moved an address. Each node checks the lock in between.
+// Until a takeover run has moved an address: from the thaw of the databases, and from the give-up, for which the run waits.
 const TAKEOVER_MS = 500;
 
 // CTDB gets one second to release the addresses, also when the other nodes have taken them over.
@@ -212,7 +212,11 @@ export class Model {
       other.hasAddresses &&
       !other.isPaused &&
       nowMs >
-        Math.max(this.excusedUntilMs, one.generation + TAKEOVER_MS, other.sessions.suspendedAtMs + RELEASE_MS)
+        Math.max(
+          this.excusedUntilMs,
+          Math.max(one.generation, one.peers[other.pnn].sinceMs) + TAKEOVER_MS,
+          other.sessions.suspendedAtMs + RELEASE_MS,
+        )
     )
       if (other.isHung || other.ban !== undefined) this.fail(`node ${other.pnn} keeps its addresses`);
   }
