@@ -2,14 +2,15 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { copyFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { after, afterEach, before, describe, test } from 'node:test';
 import { CHECKOUT } from '../../package/root.ts';
 import { EtcdCluster } from '../../support/etcd-cluster.ts';
 import { pageBlock } from '../../support/page-blocks.ts';
-import { run, runChecked, temporaryDirectory } from '../../support/processes.ts';
+import { run, runChecked, spawnTied, temporaryDirectory } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
+import { OUR_BINARY } from '../support/node.ts';
 
 const LIMIT_MS = 120_000;
 const LOCK = '/_locks/_ctdb/FILES/';
@@ -21,6 +22,21 @@ const ULIMITS = ['--ulimit', 'nofile=1024:1024', '--ulimit', 'nproc=1000:1000'];
 const [containerfile, exampleConf, command] = ['dockerfile', 'ini', 'sh'].map((kind) =>
   pageBlock(`${kind} container`),
 );
+
+/** What stands between `podman run` and the image. */
+const optionsOf = (line) => line.match(/[^\s\\]+/g).slice(2, -1);
+
+const HELPER = '/usr/libexec/ctdb/ctdb_etcd_lock';
+
+// Not port 445, of which the fence could guess. ctdbd's container does not have this file.
+const SMB_CONF = `[global]
+  clustering = yes
+  smb ports = 4455
+  map to guest = bad user
+[data]
+  path = /tmp
+  guest ok = yes
+`;
 
 void describe('CTDB in containers, as docs/containers.md has it', () => {
   let folder;
@@ -42,7 +58,7 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     const tar = join(folder, 'root.tar');
     await runChecked('tar', ['-C', root, '-cf', tar, '.'], { limitMs: LIMIT_MS });
     await podman('import', '--quiet', tar, 'localhost/debian-with-ctdb');
-    await copyFile(join(CHECKOUT, 'dist/ctdb_etcd_lock'), join(folder, 'ctdb_etcd_lock'));
+    await copyFile(OUR_BINARY, join(folder, 'ctdb_etcd_lock'));
     await writeFile(join(folder, 'etcd'), `hosts = ${etcd.hosts}\nnetbios_name = FILES\n`);
     await writeFile(join(folder, 'nodes'), nodes.map(({ address }) => `${address}\n`).join(''));
     const ctdbConf = exampleConf.replace('CLUSTER_ID', await etcd.clusterId());
@@ -55,13 +71,11 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
       // Two nodes on one host: each is told its address, which ctdbd finds by itself elsewhere.
       const conf = join(folder, `${name}.conf`);
       await writeFile(conf, ctdbConf.replace('[legacy]', `    node address = ${address}\n[legacy]`));
-      const words = command.trim().replace('--name ctdb', `--name ${name}`).split(' ').slice(1);
-      const options = words.slice(1, -1);
       await podman(
         'run',
         '--detach',
         ...ULIMITS,
-        ...options,
+        ...optionsOf(command.replace('--name ctdb', `--name ${name}`)),
         '-v',
         `${conf}:/etc/ctdb/ctdb.conf:ro`,
         'localhost/ctdb',
@@ -88,7 +102,7 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     const name = await waitFor('a holder', holder, TAKE_OVER);
     const healthy = async () => (await podman('exec', name, 'ctdb', 'status')).includes('OK (THIS NODE)');
     await waitFor('the node is healthy', healthy, TAKE_OVER);
-    const status = await podman('exec', name, '/usr/libexec/ctdb/ctdb_etcd_lock', 'status');
+    const status = await podman('exec', name, HELPER, 'status');
     assert.match(status, /^State +held$/m);
   });
 
@@ -110,5 +124,127 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     const name = await waitFor('a holder', holder, TAKE_OVER);
     await podman('kill', '--signal', 'KILL', name);
     await waitFor('the other node', async () => ![undefined, name].includes(await holder()), TAKE_OVER);
+  });
+
+  const pods = [];
+  afterEach(async () => {
+    for (const name of pods.splice(0)) {
+      // All processes end with the first. podman cannot remove a container that has left some in a shared namespace.
+      await podman('kill', '--signal', 'KILL', name);
+      await podman('wait', name);
+      await podman('rm', '--force', '--depend', name);
+    }
+  });
+
+  /** A node as cephadm and samba-operator run one: ctdbd and smbd in two containers that share processes and CTDB's files. */
+  async function startPod(name, line) {
+    const at = (path) => join(folder, name, path);
+    for (const path of ['run', 'lib/persistent', 'lib/state', 'lib/volatile'])
+      await mkdir(at(path), { recursive: true });
+    const conf = readFileSync(join(folder, 'ctdb.conf'), 'utf8').replace('FILES', name.toUpperCase());
+    const files = {
+      'ctdb.conf': conf.replace('[legacy]', '    node address = 127.0.2.1\n[legacy]'),
+      'peer.conf': conf.replace('[legacy]', '    node address = 127.0.2.2\n[legacy]'),
+      nodes: '127.0.2.1\n127.0.2.2\n',
+      etcd: `hosts = ${etcd.hosts}\n`,
+      'smb.conf': SMB_CONF,
+    };
+    for (const [file, text] of Object.entries(files)) await writeFile(at(file), text);
+    const volume = (path, target) => ['-v', `${at(path)}:${target}`];
+    const shared = [...volume('run', '/run/ctdb'), ...volume('lib', '/var/lib/ctdb')];
+    const start = (options, ...args) =>
+      podman('run', '--detach', ...ULIMITS, ...options, 'localhost/ctdb', ...args);
+    const inPod = (words) => optionsOf(words.replace('--pid host', `--pid container:${name}`));
+    const ctdb = (...args) =>
+      run('podman', [...storage(), 'exec', `${name}-ctdb`, ...args], { limitMs: LIMIT_MS });
+
+    await start(['--name', name, '--network', 'host', '--entrypoint', 'bash'], '-c', 'sleep infinity & wait');
+    pods.push(name);
+    const startCtdb = (role, more) =>
+      start([
+        ...inPod(line.replace('--name ctdb', `--name ${name}-${role}`)),
+        ...['nodes', 'etcd'].flatMap((file) => volume(file, `/etc/ctdb/${file}`)),
+        ...volume(`${role}.conf`, '/etc/ctdb/ctdb.conf'),
+        ...more,
+      ]);
+    await startCtdb('ctdb', shared);
+    await startCtdb('peer', []); // the fence never stops the only node
+    // If the peer is late, this node has started alone, and waits 44 s for that reason.
+    const isHealthy = async () => (await ctdb('ctdb', 'nodestatus')).status === 0;
+    await waitFor('CTDB is healthy', isHealthy, { withinMs: LIMIT_MS, everyMs: 1_000 });
+    const smbd = `podman run --pid host --network host --cap-add SYS_ADMIN --name ${name}-smbd --entrypoint smbd IMAGE`;
+    await start(
+      [...inPod(smbd), ...shared, ...volume('smb.conf', '/etc/samba/smb.conf')],
+      '--foreground',
+      '--no-process-group',
+    );
+    await waitFor(
+      'smbd listens',
+      () => runChecked('ss', ['-Hltn', 'sport', ':4455']).then(Boolean),
+      TAKE_OVER,
+    );
+    return {
+      ctdb,
+      log: async () => (await run('podman', [...storage(), 'logs', `${name}-ctdb`])).stderr,
+      findings: async () => JSON.parse((await ctdb(HELPER, 'check', '--json')).stdout).results,
+      metric: async () =>
+        /^ctdb_etcd_lock_fence_blind (\d)/m.exec((await ctdb(HELPER, 'status', '--openmetrics')).stdout)?.[1],
+    };
+  }
+
+  test('with smbd in a second container, the fence ends its sessions', async () => {
+    const { ctdb, findings, log, metric } = await startPod('sighted', command);
+    const ids = (await findings()).map(({ id }) => id);
+    assert.deepEqual(
+      ids.filter((id) => /^fence-(ok|blind|unknown|outdated)/.test(id)),
+      ['fence-ok'],
+    );
+
+    const connect = [
+      'exec',
+      '--interactive',
+      'sighted-smbd',
+      'smbclient',
+      '//127.0.0.1/data',
+      '-p',
+      '4455',
+      '-U%',
+    ];
+    using client = spawnTied('podman', [...storage(), ...connect], { stdio: 'pipe' });
+    const sessions = async () =>
+      JSON.parse(await podman('exec', 'sighted-smbd', 'smbstatus', '--json')).tcons;
+    const { server_id } = await waitFor(
+      'a session',
+      async () => Object.values(await sessions())[0],
+      TAKE_OVER,
+    );
+    assert.equal(client.exitCode, null);
+    await ctdb('ctdb', 'stop');
+    const isGone = async () => (await ctdb('test', '-e', `/proc/${server_id.pid}`)).status === 1;
+    await waitFor('the session is gone', isGone, TAKE_OVER);
+    assert.match(await log(), /\[fence-inactive]/);
+    assert.equal(await metric(), '0');
+  });
+
+  test('without SYS_PTRACE, check, the plugin, the metric and the log say that the fence is blind', async () => {
+    const { ctdb, findings, log, metric } = await startPod(
+      'blind',
+      command.replace('--cap-add SYS_PTRACE', ''),
+    );
+    const found = (await findings()).filter(({ id }) => id === 'fence-blind');
+    assert.deepEqual(
+      found.map(({ verdict }) => verdict),
+      ['warning'],
+    );
+    assert.match(JSON.stringify(found), /SYS_PTRACE/);
+    assert.match(
+      (await ctdb(HELPER, 'check', '--plugin', '--timeout', '50')).stdout,
+      /WARNING.*\[fence-blind]/,
+    );
+    await waitFor('the metric says so', async () => (await metric()) === '1', {
+      withinMs: 90_000,
+      everyMs: 1_000,
+    });
+    assert.equal((await log()).match(/\[fence-blind]/g).length, 1);
   });
 });
