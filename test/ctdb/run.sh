@@ -48,6 +48,7 @@ case $what in
     if [ $# -eq 0 ]; then set -- test/ctdb/{behaviour,releases,lock-string,etcd,*}.test.ts; fi
     roots=(bullseye bookworm trixie forky)
     if [ "${CTDB_TESTS-}" != short ]; then roots=(bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}); fi
+    if [ "${CTDB_TESTS-}" != short ] && [[ $* == *fence-ceph* ]]; then roots+=(bookworm-ceph); fi
     test/ctdb/setup.sh ${CTDB_SETUP_ARGS-} "${roots[@]}"
     export -f apart run_file
     printf '%s\n' "$@" | awk '!seen[$0]++' | xargs -d '\n' -n 1 -P "$jobs" bash -c 'run_file "$1"' bash

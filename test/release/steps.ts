@@ -6,6 +6,7 @@ import { DEBIAN_RELEASES } from '../support/etcd-programs.ts';
 export const SETUPS = {
   binary: 'rm -f dist/ctdb_etcd_lock && test/setup.sh --prometheus',
   ctdb: 'test/ctdb/setup.sh bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}',
+  ceph: 'test/ctdb/setup.sh bookworm-ceph',
   systemd: 'test/systemd/setup.sh',
   deb: 'rm -f dist/ctdb-etcd-lock* && npm run package -- --no-build --deb',
   packages: 'test/package/setup.sh',
@@ -45,7 +46,7 @@ export function stepsOf(paths) {
       const part = Object.keys(PARTS).find((one) => PARTS[one].test(path));
       return part === undefined || uses.includes(part) || entries.includes(path);
     };
-    steps.push({ name, command, lane, needs, entries, dependsOn });
+    steps.push({ name, command, lane, needs: [...needs], entries, dependsOn });
   };
   const addEach = (suite, command, traits) => {
     for (const file of matching(new RegExp(`^test/${suite}/[^/]*\\.test\\.ts$`)))
@@ -104,6 +105,7 @@ export function stepsOf(paths) {
     needs: ['binary', 'ctdb'],
     uses: ['ctdb'],
   });
+  steps.find(({ name }) => name === 'ctdb/fence-ceph')?.needs.push('ceph');
 
   add('packages', 'npm run test:package -- --no-build', {
     lane: 'installing',

@@ -25,6 +25,9 @@ export class CtdbCluster {
   publicAddresses;
   clientMachine;
   witnessMachine;
+  /** Only if the share is not `data` in `shared`: `put` copies files from there into the share, and `get` back. */
+  storage;
+  #storageMachine;
   #stranger;
   #directory;
 
@@ -128,6 +131,20 @@ export class CtdbCluster {
     return this.#stranger;
   }
 
+  /** Boots a machine with the nodes' root, for the servers of a file system. */
+  async bootStorageMachine() {
+    const {
+      root,
+      shared,
+      addresses: [first],
+    } = this.node(0).plan;
+    const directory = join(this.#directory, 'storage');
+    await mkdir(directory);
+    const plan = { root, shared, directory, pnn: 0, addresses: [first.replace(/\d+$/, '98')] };
+    this.#storageMachine = await CtdbNode.boot({ ...plan, cable: `node${(cables += 1)}` });
+    return this.#storageMachine;
+  }
+
   node(pnn) {
     const node = this.nodes[pnn];
     if (node === undefined) throw new Error(`The cluster has no node ${pnn}`);
@@ -187,7 +204,13 @@ export class CtdbCluster {
 
   /** Pulls the plug on all nodes and removes their files. CTDB_LOGS names a directory in which their logs are kept. */
   async stop() {
-    const machines = [...this.nodes, this.clientMachine, this.witnessMachine, this.#stranger];
+    const machines = [
+      ...this.nodes,
+      this.clientMachine,
+      this.witnessMachine,
+      this.#storageMachine,
+      this.#stranger,
+    ];
     await Promise.all(machines.map((machine) => machine?.powerOff()));
     if (process.env['CTDB_LOGS']) await this.keepLogs(process.env['CTDB_LOGS']);
     removeTemporaryDirectory(this.#directory);

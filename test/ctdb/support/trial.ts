@@ -154,7 +154,7 @@ export class Trial {
     await attempt('needless stop', () => this.witnesses.until('the other nodes serve on', isDecided, 30_000));
     await this.witnesses.stop();
 
-    const outcomes = this.witnesses.outcomes();
+    const outcomes = await this.witnesses.outcomes();
     for (const { witness } of outcomes)
       if (isSpared(witness) && witness.endedMs !== undefined)
         faults.push({

@@ -66,6 +66,7 @@ export class Witnesses {
       if (this.#ctdb.publicAddresses.includes(witness.address))
         await witnessMachine.pinNeighbor(witness.address, witness.node);
     }
+    await this.#ctdb.storage?.put(this.pairs.map(({ witness }) => witness.file));
     const { true: resting = [], false: writing = [] } = Object.groupBy(this.pairs, ({ rests }) => rests);
     const [witnessesOf, rivalsOf] = ['witness', 'rival'].map(
       (role) => (pairs) => pairs.flatMap((pair) => pair[role] ?? []),
@@ -134,7 +135,8 @@ export class Witnesses {
    * After `stop`, for each pair: how many acknowledged records are `lost`, and `gapMs` from the witness's last write to the
    * rival's grant. It is negative if the file was granted twice, and undefined if the rival never got it.
    */
-  outcomes() {
+  async outcomes() {
+    await this.#ctdb.storage?.get(this.pairs.map(({ witness }) => witness.file));
     return this.pairs.map(({ witness, rival }) => {
       const lines = new Set(
         readFileSync(join(this.#ctdb.shared, 'data', witness.file), 'latin1').split('\n'),
