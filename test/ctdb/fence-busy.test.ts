@@ -112,6 +112,9 @@ size = 1 << 30
 file = open(sys.argv[1], 'w+b')
 file.truncate(size)
 pages = mmap.mmap(file.fileno(), size, prot=mmap.PROT_READ)
+print('waiting', flush=True)
+sys.stdin.readline()
+for _ in range(2000): pages[random.randrange(size)]
 print('reading', flush=True)
 while True: pages[random.randrange(size)]`;
 
@@ -138,8 +141,12 @@ async function thrash(trial, node) {
   sendSignal(parentPid, 'SIGCONT');
   await waitFor('a new fence watches', () => node.fences().some(({ title }) => title === 'ctdb_etcd_fence'));
 
-  await untilReady('the cache is in use', group.spawn('python3', ['-c', THRASH, join(directory, 'hole')]));
+  const reader = group.spawn('python3', ['-c', THRASH, join(directory, 'hole')]);
+  await untilReady('the reader waits', reader);
+  // Before it reads: the kernel sets a limit only once it has evicted enough, and the reader would be faster.
   group.limitCache(CACHE_BYTES, await diskOf(binary), READS_PER_S);
+  reader.stdin.write('\n');
+  await untilReady('the cache has turned over', reader);
 }
 
 // The nodes get one copy for each spelling, and share no page of it.
