@@ -18,7 +18,8 @@ export const typeIn = (machine, block, answers = []) =>
 export async function exchangeKeys(machines) {
   const addresses = machines.map(({ address }) => address).join(' ');
   const block = pageBlock('sh share-ssh').replace('10.0.0.1 10.0.0.2 10.0.0.3', addresses);
-  await Promise.all(machines.map((machine) => typeIn(machine, block)));
+  // One after the other, because sshd drops connections when too many begin at once.
+  for (const machine of machines) await typeIn(machine, block);
   const keys = await Promise.all(machines.map((machine) => machine.run('cat .ssh/id_ed25519.pub')));
   for (const machine of machines) await machine.run(`echo '${keys.join('')}' >>.ssh/authorized_keys`);
 }
