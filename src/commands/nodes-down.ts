@@ -1,4 +1,5 @@
-import type { KnownNode, NodeStatus } from '../ctdb/tool/nodes.ts';
+import type { NodeStatus } from '../ctdb/tool/node-status.ts';
+import type { KnownNode } from '../ctdb/tool/nodes.ts';
 import { nodeName } from './node-name.ts';
 
 /** Why a node takes no part in the cluster; undefined when it does. */

@@ -7,7 +7,7 @@ import type { Bundle } from '../../bundle/format.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
 import { ConfigFile } from '../../config/file.ts';
 import { defaultRefreshMs } from '../../config/timing.ts';
-import { askCtdbConfig } from '../../ctdb/files/conf.ts';
+import { askCtdbConfig } from '../../ctdb/files/ctdb-config.ts';
 import { DROP_IN_FILES } from '../../ctdb/files/drop-in.ts';
 import { helperConfigPath, lockStringOf, parseLockString } from '../../ctdb/files/lock-string.ts';
 import { ctdbFile, type Environment } from '../../ctdb/files/paths.ts';

@@ -3,7 +3,7 @@ import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import { canonicalAddress, CTDB_PORT, type Node } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { readNodeStatus } from '../../ctdb/tool/nodes.ts';
+import { readNodeStatus } from '../../ctdb/tool/node-status.ts';
 import type { GatewayMember } from '../../etcd/gateway.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
 import { FILES } from '../../setup/layout.ts';

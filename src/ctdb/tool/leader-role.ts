@@ -1,6 +1,6 @@
 /** The leader role: whether a node may lead. It starts as `leader capability` in ctdb.conf, and ctdbd keeps it in memory. */
 import type { RunCommand } from '../../base/command.ts';
-import { type NodeStatus, readNodeStatus } from './nodes.ts';
+import { type NodeStatus, readNodeStatus } from './node-status.ts';
 import { rowsOf, runCtdb } from './run.ts';
 
 export interface NodeRole extends NodeStatus {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { listNodes, readNodeStatus } from '../../../../src/ctdb/tool/nodes.ts';
+import { readNodeStatus } from '../../../../src/ctdb/tool/node-status.ts';
+import { listNodes } from '../../../../src/ctdb/tool/nodes.ts';
 import { nodeTimeoutOf, readTunables } from '../../../../src/ctdb/tool/tunables.ts';
 
 const prints =
