@@ -29,7 +29,7 @@ const BECAUSE: Record<Exclude<Cause, 'fence-inactive'>, string> = {
 const LOOP_FACTOR = 5;
 
 /** As the commands name a node for which `join` has recorded no name: `node 1 (10.0.0.2)`. */
-function nodeName(pnn: number, state: DaemonState | undefined): string {
+export function nodeName(pnn: number, state: DaemonState | undefined): string {
   const address = state?.nodes.find((node) => node.pnn === pnn)?.address;
   return address === undefined ? `node ${pnn}` : `node ${pnn} (${address})`;
 }
