@@ -69,25 +69,32 @@ for (const [version, release] of [
       assert.deepEqual([seen, judge.lines(NO_RELEASEIP), suspendedOn(other)], [addresses.sort(), [], []]);
     });
 
-    scene.long('clients that connect again at once neither hang nor make smbd panic', async (trial, _, test) => {
-      const { ctdb, other } = trial;
-      const panics = () => textOf(logOf(other, 'log.smbd')).match(/PANIC/g)?.length ?? 0;
-      const addresses = Array(CLIENTS_PER_ADDRESS).fill(await other.publicAddresses()).flat();
-      const clients = await Clients.start(ctdb, addresses, ['keep']);
-      trial.defer(() => clients.stop());
-      trial.defer(() => tell(other, 'continue'));
-      const [before, fromMs] = [panics(), Date.now()];
-      await tell(other, 'stop');
-      await waitFor('the addresses are gone', async () => (await other.publicAddresses()).length === 0);
-      const goneAtMs = Date.now();
-      const waiting = () => clients.waitingSince(goneAtMs);
-      await waitFor('all clients write again', () => waiting() === 0, { withinMs: 45_000 }).catch(() => undefined);
-      const longestS = Math.max(...clients.saw(fromMs, Date.now()).map(({ pauseS }) => pauseS));
-      const result = { hang: waiting(), panics: panics() - before };
-      test.diagnostic(`${JSON.stringify(result)}; the longest pause is ${longestS.toFixed(1)} s`);
-      await trial.end();
-      assert.deepEqual(result, { hang: 0, panics: 0 });
-    });
+    scene.long(
+      'clients that connect again at once neither hang nor make smbd panic',
+      async (trial, _, test) => {
+        const { ctdb, other } = trial;
+        const panics = () => textOf(logOf(other, 'log.smbd')).match(/PANIC/g)?.length ?? 0;
+        const addresses = Array(CLIENTS_PER_ADDRESS)
+          .fill(await other.publicAddresses())
+          .flat();
+        const clients = await Clients.start(ctdb, addresses, ['keep']);
+        trial.defer(() => clients.stop());
+        trial.defer(() => tell(other, 'continue'));
+        const [before, fromMs] = [panics(), Date.now()];
+        await tell(other, 'stop');
+        await waitFor('the addresses are gone', async () => (await other.publicAddresses()).length === 0);
+        const goneAtMs = Date.now();
+        const waiting = () => clients.waitingSince(goneAtMs);
+        await waitFor('all clients write again', () => waiting() === 0, { withinMs: 45_000 }).catch(
+          () => undefined,
+        );
+        const longestS = Math.max(...clients.saw(fromMs, Date.now()).map(({ pauseS }) => pauseS));
+        const result = { hang: waiting(), panics: panics() - before };
+        test.diagnostic(`${JSON.stringify(result)}; the longest pause is ${longestS.toFixed(1)} s`);
+        await trial.end();
+        assert.deepEqual(result, { hang: 0, panics: 0 });
+      },
+    );
   });
 
 stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
@@ -105,42 +112,53 @@ stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
     await other.ctdb('delip', address);
   });
 
-  scene.long('a suspended session that has locked a record does not make a short ban a long one', async (trial, play) => {
-    const { other, leader } = trial;
-    const database = `/var/lib/ctdb/volatile/locking.tdb.${other.pnn}`;
-    await trial.onEvents(other, 'releaseip', 'sleep 3');
-    const fault = async () => {
-      const [session] = await startStandIn(trial, other, database, '1', '/shared/lock-record.py', database);
-      await tell(other, 'ban', '3');
-      await trial.awaitLine(BANNED, [other]);
-      await waitFor('the session is ended', () => !isRunning(session), { withinMs: 6_000 });
-    };
-    await play({ lost: [other], plans: trial.plansOf(other, leader), fault });
-    assert.deepEqual([trial.judge.lines(LONG_BAN), suspendedOn(other)], [[], []]);
-  });
+  scene.long(
+    'a suspended session that has locked a record does not make a short ban a long one',
+    async (trial, play) => {
+      const { other, leader } = trial;
+      const database = `/var/lib/ctdb/volatile/locking.tdb.${other.pnn}`;
+      await trial.onEvents(other, 'releaseip', 'sleep 3');
+      const fault = async () => {
+        const [session] = await startStandIn(trial, other, database, '1', '/shared/lock-record.py', database);
+        await tell(other, 'ban', '3');
+        await trial.awaitLine(BANNED, [other]);
+        await waitFor('the session is ended', () => !isRunning(session), { withinMs: 6_000 });
+      };
+      await play({ lost: [other], plans: trial.plansOf(other, leader), fault });
+      assert.deepEqual([trial.judge.lines(LONG_BAN), suspendedOn(other)], [[], []]);
+    },
+  );
 });
 
 // The leader's takeover run fails while a stopped node still releases an address, and two such runs cost a ban of 300 s.
 stage('with five addresses a node, and a second for each release', { addressesPerNode: 5 }, (scene) => {
   for (const role of ['leader', 'other'])
-    scene.long(`CTDB does not ban ${role === 'leader' ? 'a leader' : 'a follower'} that is stopped`, async (trial, play, test) => {
-      const node = trial[role];
-      await trial.onEvents(node, 'releaseip', 'sleep 1');
-      const script = stopped(trial, node);
-      const lasts = async () => {
-        await waitFor('the addresses are gone', async () => (await node.publicAddresses()).length === 0, { withinMs: 30_000, everyMs: 250 });
-        await trial.untilTakenOver([node]);
-        test.diagnostic(`${trial.judge.lines(/^Takeover run unsuccessful/).length} takeover runs failed`);
-      };
-      await play({ ...script, plans: script.plans.slice(0, 1), lasts });
-    });
+    scene.long(
+      `CTDB does not ban ${role === 'leader' ? 'a leader' : 'a follower'} that is stopped`,
+      async (trial, play, test) => {
+        const node = trial[role];
+        await trial.onEvents(node, 'releaseip', 'sleep 1');
+        const script = stopped(trial, node);
+        const lasts = async () => {
+          await waitFor('the addresses are gone', async () => (await node.publicAddresses()).length === 0, {
+            withinMs: 30_000,
+            everyMs: 250,
+          });
+          await trial.untilTakenOver([node]);
+          test.diagnostic(`${trial.judge.lines(/^Takeover run unsuccessful/).length} takeover runs failed`);
+        };
+        await play({ ...script, plans: script.plans.slice(0, 1), lasts });
+      },
+    );
 });
 
 stage('with 2,000 stand-ins for sessions', WITHOUT_SMBD, (scene) =>
   scene.long('the last is suspended within 0.45 s of ctdb stop', async (trial, _, test) => {
     const { other } = trial;
     await other.ctdb('attach', 'sessions.tdb');
-    const last = (await startStandIn(trial, other, `/var/lib/ctdb/volatile/sessions.tdb.${other.pnn}`, '2000')).at(-1);
+    const last = (
+      await startStandIn(trial, other, `/var/lib/ctdb/volatile/sessions.tdb.${other.pnn}`, '2000')
+    ).at(-1);
     // The fence learns of a new client of ctdbd within 2 s, and shows nothing of its search.
     await delay(6_000);
     trial.defer(() => tell(other, 'continue'));
