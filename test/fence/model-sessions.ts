@@ -19,7 +19,7 @@ export class ModelSessions {
   isListenerKnown = false;
   /** `{ atMs, isWaiting }`: they were told to exit then, and wait for a frozen database. */
   #drain;
-  /** `{ hasSessions, lastedMs }`; a pause of the machine does not count. */
+  /** `{ hasSessions, wasLeftOut, lastedMs }`; a pause of the machine does not count for the last. */
   #suspension;
   /** The fence searches for the listener until then. */
   #foundAtMs;
@@ -80,7 +80,7 @@ export class ModelSessions {
   resume() {
     const world = this.#world;
     if (world.cachesWrites && (this.areOpen || this.#suspension?.hasSessions))
-      this.#drain = { atMs: world.nowMs, isWaiting: this.#drain?.isWaiting };
+      this.#drain = { atMs: world.nowMs, isWaiting: this.#drain?.isWaiting || this.#suspension?.wasLeftOut };
     this.sinceMs = this.#suspension = this.#foundAtMs = undefined;
     world.onStop(this.#node);
   }
@@ -98,6 +98,8 @@ export class ModelSessions {
       (this.#suspension.lastedMs += ms) > LONGEST_MS[this.locksRecord ? 'locking' : 'other']
     )
       world.fail(`smbd of node ${node.pnn} stays suspended`);
+    // A session that was suspended in a request finishes it when it goes on.
+    if (this.isSuspended) this.#suspension.wasLeftOut ||= node.generation === undefined;
     // A session that exits has to close its files, for which it needs the databases.
     if (drain === undefined || this.isSuspended) return;
     if (node.generation === undefined || !node.isWorking) drain.isWaiting ||= node.generation === undefined;
