@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../support/wait.ts';
 import { optionsOf } from './support/bed.ts';
-import { BANNED, RECOVERED } from './support/log.ts';
+import { BANNED, GIVEN_UP, RECOVERED } from './support/log.ts';
 import { sendSignal } from './support/node.ts';
 import {
   briefResets,
@@ -152,9 +152,13 @@ for (const settings of [
     `with ${entries.map((entry) => entry.join(' = ')).join(', ')}`,
     { profile: 'default', prepare },
     (scene) =>
-      scene.long('a follower stops before the kernel ends its connections', (trial, play) =>
-        play(followerIsCutOff(trial, 'nodes')),
-      ),
+      scene.long('a follower stops before the kernel ends its connections', async (trial, play, test) => {
+        await play(followerIsCutOff(trial, 'nodes'));
+        // A late stop loses records only if the recovery is quicker, so the order is judged too.
+        const aheadMs = (await trial.awaitLine(GIVEN_UP)).atMs - trial.stops()[0].atMs;
+        test.diagnostic(`it stops ${Math.round(aheadMs)} ms before the first node is given up`);
+        assert.ok(aheadMs > 0);
+      }),
   );
 }
 
