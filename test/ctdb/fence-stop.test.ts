@@ -97,6 +97,36 @@ for (const [version, release] of [
     );
   });
 
+const WAIT_FOR_RESET = `
+import socket, sys
+try: socket.create_connection((sys.argv[1], 445), timeout=20).recv(1)
+except ConnectionResetError: pass`;
+
+// Neither connection is ever registered with CTDB, so the node that takes the address over does not reset it.
+stage('a client that has just connected', { addressesPerNode: 2 }, (scene) => {
+  const faults = {
+    'ctdbd hangs': (trial, node) => trial.hang(node.ctdbd()),
+    'smbd is suspended': async (trial, node) => {
+      await trial.onEvents(node, 'releaseip', 'sleep 1');
+      trial.defer(() => tell(node, 'continue'));
+      void tell(node, 'stop');
+      await trial.awaitLine(/\[fence-inactive\]$/, [node]);
+    },
+  };
+  for (const [name, fault] of Object.entries(faults))
+    scene.long(`while ${name} is reset after the takeover`, async (trial, _, test) => {
+      const { ctdb, other, judge } = trial;
+      const [address] = await other.publicAddresses();
+      await fault(trial, other);
+      const { status } = await ctdb.clientMachine.run('python3', ['-c', WAIT_FOR_RESET, address], 40_000);
+      const endedAtMs = Date.now();
+      const { atMs } = await trial.awaitLine(new RegExp(`^Takeover of IP ${address}/`));
+      test.diagnostic(`it ends ${seconds(endedAtMs - atMs)} after the takeover`);
+      await trial.end();
+      assert.deepEqual([status, judge.lines(/\[fence-no-tickle\]$/)], [0, []]);
+    });
+});
+
 stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
   scene.long('the fence removes the addresses that are left, IPv6 too, and says so', async (trial, play) => {
     const { other, judge } = trial;

@@ -158,6 +158,7 @@ export class ModelNode {
       endSessions: (isForced) => this.sessions.end(isForced),
       suspendSessions: () => this.sessions.suspend(),
       findListeners: () => (this.sessions.isListenerKnown = world.nowMs >= this.runningAtMs),
+      tickleClients: () => undefined,
       hasAddress: () => this.hasAddresses,
       removeAddresses: () => this.#removeAddresses(),
       tcpSettings: () => ({ ...DEFAULT_TCP, ...world.tcp }),

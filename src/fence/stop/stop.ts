@@ -6,7 +6,10 @@ import { type Action, type Event, needsBan, type Phase, SERVING, type Step, tran
 
 interface Tools {
   readonly daemon: BanPort;
-  readonly machine: Pick<Machine, 'suspendSessions' | 'endSessions' | 'hasAddress' | 'removeAddresses'>;
+  readonly machine: Pick<
+    Machine,
+    'suspendSessions' | 'endSessions' | 'hasAddress' | 'removeAddresses' | 'tickleClients'
+  >;
   readonly now: () => number;
 }
 
@@ -73,7 +76,9 @@ export class Stop {
 
   #carryOut(action: Action): void {
     const { machine } = this.#tools;
-    if (action === 'remove') machine.removeAddresses(this.#state?.publicAddresses ?? []);
+    const addresses = this.#state?.publicAddresses ?? [];
+    if (action === 'remove') machine.removeAddresses(addresses);
+    else if (action === 'tickle') machine.tickleClients(addresses);
     else if (action === 'suspend') this.#on({ kind: 'sessions', cachesWrites: machine.suspendSessions() });
     else this.#on({ kind: 'sessions', cachesWrites: machine.endSessions(action === 'kill') });
   }

@@ -63,6 +63,7 @@ function run({
     },
     machine: {
       findListeners: ignore,
+      tickleClients: ignore,
       suspendSessions: () => {
         if (goneAtMs === undefined) note('suspend')();
         goneAtMs ??= nowMs + releaseMs;
