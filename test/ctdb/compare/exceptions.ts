@@ -18,6 +18,13 @@ export const EXCEPTIONS = [
     most: 2,
     fits: (row) => row.fault === 'hang' && lasts(row, row.limits.patienceMs),
   },
+  // A leader that has lost the lock in its pause starts a recovery when it wakes.
+  {
+    name: 'long-ban',
+    condition: 'ban',
+    most: 1,
+    fits: (row) => row.role === 'leader' && row.fault === 'stall' && lasts(row, row.limits.lastMomentMs),
+  },
   // etcd hears from the leader again while TCP's backoff still keeps it from the two other nodes, which then stop.
   ...Object.entries({ cut: 'short-cut', stall: 'leader-reset' }).map(([fault, name]) => ({
     name,
