@@ -188,7 +188,9 @@ export class ModelRecoverd {
     const node = this.#node;
     const awaited = [...this.#awaited];
     const isOver = (pnn) => !node.peers[pnn].isConnected || node.peers[pnn].sinceMs > this.#awaitedAtMs;
-    if (!awaited.every(isOver) && world.nowMs - this.#awaitedAtMs < CONTROL_MS) return;
+    // Without the lock, a timeout changes nothing: the main loop fails at the same silent nodes before it can recover.
+    const isLate = this.holder !== undefined && world.nowMs - this.#awaitedAtMs >= CONTROL_MS;
+    if (!awaited.every(isOver) && !isLate) return;
     this.#awaited = undefined;
     this.#heardAtMs = world.nowMs;
     if (awaited.length === 0) this.#broadcast(undefined);

@@ -71,6 +71,14 @@ export class ModelSessions {
       );
     if (isForced && world.nowMs - this.#drain?.atMs < WRITE_BACK_MS)
       world.fail(`node ${node.pnn} has killed a session with cached writes`);
+    if (
+      world.cachesWrites &&
+      hasClients &&
+      this.#suspension?.wasLeftOut &&
+      node.generation !== undefined &&
+      !node.isInactive
+    )
+      world.fail(`a session of node ${node.pnn} goes on with a request from before the node was left out`);
     this.resume();
     if (isForced) this.#drain = undefined;
     return this.#drain !== undefined;

@@ -279,6 +279,18 @@ const DEPARTURES = {
     model.heal();
     return allOf(model);
   },
+  'a node is stopped during a recovery, which thaws it, and no leader follows': (model) => {
+    const leader = leaderOf(model);
+    const node = model.random.pick(othersOf(model, leader));
+    node.isRecovering = true;
+    model.run(STEP_MS / 2);
+    node.setStopped(true);
+    model.run(STEP_MS);
+    leader.recoverd.defer(15);
+    model.run(12_000);
+    if (!node.isFrozen) model.fail(`stopped node ${node.pnn} stays thawed`);
+    return [node.pnn];
+  },
   'a node is banned by others': (model, node) => {
     node.setBan(model.random.pick([3, 20, 60]));
     return [node.pnn];
