@@ -23,7 +23,7 @@ export class StepDown {
     nowMs: number,
   ): boolean {
     const isAlone = peers.every(({ link, silentMs }) => link !== 'connected' || silentMs >= limits.releaseMs);
-    // If all other ctdbds have exited, or never ran, no node waits for the lock.
+    // If ctdbd has exited on all other nodes, or never ran there, no node waits for the lock.
     if (!isAlone || peers.every(({ link }) => link === 'closed')) return false;
     const isInTheWay = holder?.pnn === self.pnn && self.isServing && state?.isUnhealthy === true;
     const canBan = state?.mayBan === true && self.silentMs < QUIET_MS;
