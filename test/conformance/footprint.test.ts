@@ -15,7 +15,10 @@ const TRACE = ['-f', '--seccomp-bpf', '-qq', '-e', 'signal=none'];
 /** All that a take, a renewal and a release may open, and who wants it. */
 const MAY_OPEN = [
   ['the look at what of /proc may be believed', /^\/proc\/self\/(status|mountinfo)$/],
-  ['its parent and the name of that, which tell whether CTDB started it', /^\/proc\/(self|\d+)\/stat$/],
+  [
+    'its parent and the name of that, which tell whether CTDB started it',
+    /^\/proc\/(self|\d+)\/(stat|comm)$/,
+  ],
   ['the look at whether the watchdog is stopped', /^\/proc\/\d+\/stat$/],
   [
     'the loader',
@@ -36,7 +39,6 @@ const MAY_OPEN = [
     /^\/proc\/(uptime|thread-self\/stat|sys\/kernel\/(hostname|random\/boot_id))$|^\/etc\/localtime$/,
   ],
   ['the number of the lease', /^\/dev\/urandom$/],
-  ['the descriptors of its parent, which tell what was inherited', /^\/proc\/\d+\/fd$/],
   [
     'bash, as the watchdog',
     /^\/dev\/tty$|^\/etc\/passwd$|^\/usr\/(share|lib)\/locale\/|^\/usr\/lib\/[\w-]+\/gconv\//,

@@ -9,7 +9,7 @@ function limitsAfter(...readings) {
   let [nowMs, tcp] = [0, undefined];
   const observer = new Observer({
     now: () => (nowMs += 1_000),
-    daemon: { readState: (on) => on(stateOf()), ping: () => undefined },
+    daemon: { readState: (on) => on(stateOf()), ping: () => undefined, flush: () => undefined },
     machine: { tcpSettings: () => tcp },
   });
   return readings.map((changes) => {

@@ -12,7 +12,7 @@ function part(pnn, other, { link = 'closed', vnnMap = [0, 1, 2] }) {
   const observer = { links: new Map(), limits: limitsOf(25_000), leadership: { lastLeader: LEADER } };
   const resets = new Resets({ send: (_, note) => sent.push(note) }, () => 0, observer);
   const show = (kind, map) => {
-    observer.links.set(other, { kind, stallMs: () => 0 });
+    observer.links.set(other, { kind, oversleptMs: () => 0 });
     const nodes = [0, 1, 2].map((one) => ({
       pnn: one,
       isDisconnected: one === other && kind !== 'connected',
