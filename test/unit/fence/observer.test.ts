@@ -6,15 +6,16 @@ import { stateOf } from '../../fence/doubles.ts';
 
 /** The limit after each reading of the kernel's settings, while the other nodes are quiet. */
 function limitsAfter(...readings) {
-  let [nowMs, tcp] = [0, undefined];
+  let [nowMs, tcp, answer] = [0];
   const observer = new Observer({
     now: () => (nowMs += 1_000),
-    daemon: { readState: (on) => on(stateOf()), ping: () => undefined, flush: () => undefined },
+    daemon: { readState: (on) => (answer = on), ping: () => undefined, flush: () => undefined },
     machine: { tcpSettings: () => tcp },
   });
   return readings.map((changes) => {
     tcp = changes && { ...DEFAULT_TCP, ...changes };
     observer.ask(() => undefined);
+    answer(stateOf());
     return observer.limits.giveUpMs;
   });
 }
