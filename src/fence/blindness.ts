@@ -114,7 +114,7 @@ export async function watchSight(
   };
   const mayHaveChanged = (nth: number): boolean => {
     if (sight?.listenerPid !== undefined) return hasExited(sight.listenerPid);
-    // Only a node without smbd goes by the counts: one smbd that replaces another leaves them as they were.
+    // An smbd that replaces another leaves the counts as they were, so they are used only on a node without smbd.
     if (sight?.blind !== undefined) seen.delete('counts');
     return (
       differs('counts', `${tcpCountsOf(ctdbdPid)} ${Math.floor(nth / LOOKS_PER_READING)}`) &&
