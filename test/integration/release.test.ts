@@ -76,6 +76,12 @@ void describe(
       assert.deepEqual(await run(steps, options), [results, '']);
     });
 
+    test('lets what computes give way to the processes of other sessions too', async () => {
+      const { run } = await makeCheckout();
+      const command = "chrt -p $$ | grep IDLE && ! grep -sv 'nice 19$' /proc/$$/autogroup";
+      assert.deepEqual(await run([step('a', command, { lane: 'computing' })]), ['passed', 'a']);
+    });
+
     test('does not count a step that fails, lacks its program or its set-up, or skips tests', async () => {
       const { root, run } = await makeCheckout();
       const testing = (name, code) => {

@@ -10,6 +10,14 @@ const INHERITED = /^(PATH|HOME|LANG|TMPDIR|\w+_proxy|npm_config_\w+|NODE_EXTRA_C
 // How node:test reports a skipped test or suite, a test that is still to do, and a file without tests.
 const NOT_RUN = /^ *﹣ .*|^ℹ (todo [1-9]\d*|tests 0)$/m;
 
+// What computes gives way at once to a process that wakes up. SCHED_IDLE counts only within a session where the kernel
+// groups by session (sched(7), autogroup), so the step gets a session of its own, with the lowest weight.
+const WHEN_IDLE = [
+  ...['setsid', 'sh', '-c'],
+  '[ ! -e /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec chrt --idle 0 "$@"',
+  'sh',
+];
+
 /** Resolves to the outcome, when no process of the command is left. Its output goes to `log` in `directory`. */
 async function execute(words, root, directory, signal) {
   mkdirSync(directory, { recursive: true });
@@ -82,14 +90,14 @@ export async function runSteps({ commit, steps, setups, signal, say }) {
     };
     return Promise.all(Array.from({ length: jobs }, work));
   };
-  await runLane('alone', 1);
-  // Faults and clusters mostly wait, three clusters at a time; a step of the faults has three itself. Under SCHED_IDLE, what
-  // computes gives way at once to a process that wakes up.
-  await Promise.all([
-    runLane('computing', 1, ['chrt', '--idle', '0']),
-    runLane('faults', 1).then(() => runLane('clusters', 3)),
-  ]);
-  // Each of these keeps a processor busy, and has helpers that must answer in time.
-  await runLane('installing', 2);
+  const runTimed = async () => {
+    await runLane('alone', 1);
+    // Faults and clusters mostly wait, three clusters at a time; a step of the faults has three itself.
+    await runLane('faults', 1);
+    await runLane('clusters', 3);
+    // Each of these keeps a processor busy, and has helpers that must answer in time.
+    await runLane('installing', 2);
+  };
+  await Promise.all([runLane('computing', 1, WHEN_IDLE), runTimed()]);
   return outcomes;
 }

@@ -25,7 +25,7 @@ const PARTS = {
   compare: /^test\/ctdb\/compare[./]/,
   ctdb: /^test\/ctdb\//,
   systemd: /^test\/systemd\//,
-  package: /^test\/package\//,
+  package: /^(test\/package|packaging\/(selinux|rpm))\//,
 };
 
 const MODEL_PARTS = 6;
@@ -55,7 +55,8 @@ export function stepsOf(paths) {
 
   for (const lane of ['real-time', 'parallel'])
     add(`tests/${lane}`, `LANE=${lane} npm run test:all`, { lane: 'alone', needs: ['binary'] });
-  add('compare', 'npm run compare:ctdb -- --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"', {
+  // Three clusters saturate two cores, which lengthens only our pauses: a lock file needs no processor.
+  add('compare', 'npm run compare:ctdb -- --jobs 2 --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"', {
     lane: 'alone',
     needs: ['binary', 'ctdb'],
     entries: ['test/ctdb/compare.ts'],
