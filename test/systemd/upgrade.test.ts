@@ -9,13 +9,15 @@ import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
-import { setUp, Site, typeIn } from './site.ts';
+import { PUBLIC_ADDRESS, setUp, Site, typeIn } from './site.ts';
 import { Writer } from './writer.ts';
 
 const UPGRADE = pageBlock('sh upgrade');
 const DOWNGRADE_1_3 = UPGRADE.replace(/^.* join .*\n/m, () => pageBlock('sh downgrade-1.3'));
 // Without the backups that `join` keeps.
 const UNITS = 'cd /etc/systemd/system; grep -r --exclude "*~" . ctdb* | sort';
+
+const newDeb = () => process.env.DEB ?? built(DEB);
 
 /** The package of an earlier release, made once by its own script. */
 async function packageOf(release) {
@@ -66,13 +68,18 @@ for (const [release, debian, downgrade] of [
     });
     after(() => site.destroyAll());
 
-    /** Follows the page on one node. Afterwards all nodes run the program of that package, and serve. */
-    async function install(t, deb, block, workplace) {
+    /** Runs a block of the page on one node, with that package. */
+    async function follow(t, deb, block, workplace) {
       await workplace.run('rm ctdb-etcd-lock_*.deb');
       workplace.receive(deb);
+      await writer.during(t, () => typeIn(workplace, block));
+    }
+
+    /** Afterwards all nodes run the program of that package, and serve. */
+    async function install(t, deb, block, workplace) {
       const leader = site.node((await site.state()).holder);
       const startS = Math.floor(Date.now() / 1_000);
-      await writer.during(t, () => typeIn(workplace, block));
+      await follow(t, deb, block, workplace);
       t.diagnostic(`${Math.round(Date.now() / 1_000 - startS)} s for three nodes`);
 
       const checksum = await checksumOfProgramIn(deb);
@@ -90,7 +97,31 @@ for (const [release, debian, downgrade] of [
       assert.ok(Math.min(...takenS) < stoppingS, 'the lead has moved before the leader stops');
     }
 
-    test('is upgraded', (t) => install(t, process.env.DEB ?? built(DEB), UPGRADE, site.node('fs2')));
+    test('serves on when it is half upgraded, and the old node leads and is cut off', async (t) => {
+      const [fs1, fs2, old] = site.nodes;
+      const half = UPGRADE.replace('$(ctdb listnodes)', `${fs1.address} ${fs2.address}`);
+      await follow(t, newDeb(), half, fs2);
+      await fs2.until(`ctdb_etcd_lock handover --to ${old.address}`);
+      await fs2.run(`ctdb moveip ${PUBLIC_ADDRESS} 2`);
+      await old.until(`ip address show to ${PUBLIC_ADDRESS} | grep .`);
+
+      const cutS = Math.floor(Date.now() / 1_000);
+      await writer.during(t, async () => {
+        await runChecked('ip', ['link', 'set', old.name, 'nomaster']);
+        await fs1.until(`ctdb -T 5 ip | grep -x '${PUBLIC_ADDRESS} [01]'`);
+      });
+      const stoppedS = await firstLoggedAtS(old, 'Fencing this node', cutS);
+      const givenUpS = await Promise.all([fs1, fs2].map((node) => firstLoggedAtS(node, 'dead count', cutS)));
+      assert.ok(stoppedS < Math.min(...givenUpS), 'the old node has stopped before the others gave it up');
+      for (const node of [fs1, fs2])
+        assert.equal(await firstLoggedAtS(node, 'Fencing this node', cutS), Infinity, node.name);
+
+      await runChecked('ip', ['link', 'set', old.name, 'master', 'hub']);
+      await site.untilHealthy();
+      await fs2.until('ctdb -T 5 nodestatus all');
+    });
+
+    test('is upgraded', (t) => install(t, newDeb(), UPGRADE, site.node('fs2')));
 
     test('is downgraded, with bundles of this release, and has its old units again', async (t) => {
       await site.node('fs3').run('ctdb_etcd_lock init --out files');
