@@ -77,7 +77,9 @@ has_session() { ps -C smbd -o uid=,label= | grep -q '65534 .*:smbd_t:'; }
 has_no_session() { ! has_session && pgrep -x smbd; }
 is_not_suspended() { pgrep -x smbd && ! pgrep --runstates T smbd; }
 has_no_address() { ! ip address show dev lo | grep -q 192.0.2.7; }
-has_not_failed() { ! says fence-failed; }
+has_not_failed() { ! says 'fence-failed\|fence-blind\|fence-no-tickle'; }
+has_priority() { [ "$(ps -o nice= -p "$1" | tr -d ' ')" = -20 ]; }
+has_tickled() { denials | grep -q 'avc: *granted .*comm=ctdb .*tclass=rawip_socket'; }
 
 let_go() {
   check 'CTDB stops' systemctl stop ctdb
@@ -97,6 +99,7 @@ echo '192.0.2.7/32 lo' >/etc/ctdb/public_addresses
 restorecon /etc/ctdb/public_addresses
 take_and_release 'a second node that is down'
 check 'the fence runs in ctdbd_t' is_confined "$(pgrep -x ctdb_etcd_fence)"
+check 'it has the highest priority' has_priority "$(pgrep -x ctdb_etcd_fence)"
 start_smbd
 check 'a session runs in smbd_t' within 60 has_session
 systemctl stop etcd
@@ -108,10 +111,16 @@ check 'and comes back with it' within 120 is_ok
 systemctl restart story-smbd
 check 'another session runs' within 60 has_session
 ip address add 192.0.2.7/32 dev lo
+# A client, and a route to it that outlasts the address.
+ip route add 192.0.2.0/24 dev lo
+systemd-run --unit story-port --socket-property ListenStream=192.0.2.7:4450 sleep 1000
+exec 7<>/dev/tcp/192.0.2.7/4450
 ctdbd=$(ctdb getpid)
 kill -STOP "$ctdbd"
 check 'the address of a hung ctdbd is removed' within 120 has_no_address
 check 'its session is killed' within 60 has_no_session
+check 'its client is tickled' within 60 has_tickled
+exec 7<&-
 kill -CONT "$ctdbd"
 check 'and the node comes back' within 120 is_ok
 check 'the fence has not failed' has_not_failed
@@ -125,7 +134,7 @@ printf '[global]\n  netbios name = STORY\n' >/etc/samba/smb.conf
 cp $here/config-tls /etc/ctdb/etcd
 take_and_release 'TLS with a client certificate, a name from testparm'
 let_go
-nothing_refused() { ! denials | grep 'avc: .*scontext=[^ ]*:ctdbd_t:' | grep -v 'dest=3379 '; }
+nothing_refused() { ! denials | grep 'avc: *denied .*scontext=[^ ]*:ctdbd_t:' | grep -v 'dest=3379 '; }
 check 'nothing was refused to ctdbd_t' nothing_refused
 
 echo '# a port without a name, and the boolean'
