@@ -1,6 +1,5 @@
 // The fence beside what an administrator does: settings, bans, other servers on the node, and `handover`.
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { appendFile, copyFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -15,11 +14,11 @@ import { seconds } from './support/trial.ts';
 // Longer than a ban of the fence.
 const OUTLASTING_MS = 8_000;
 
-/** Changes a file of a node's /etc/ctdb until the fault ends, or until `defer` has its function called. */
-async function changeFile(trial, node, name, change, defer = (undo) => trial.defer(undo)) {
+/** Changes a file of a node's /etc/ctdb until the fault ends. */
+async function changeFile(trial, node, name, change) {
   const file = join(node.plan.directory, 'etc', name);
   const text = await readFile(file);
-  defer(async () => {
+  trial.defer(async () => {
     // In one step, because the fence reads it meanwhile.
     await writeFile(`${file}.new`, text, { mode: 0o600 });
     await rename(`${file}.new`, file);
@@ -27,16 +26,13 @@ async function changeFile(trial, node, name, change, defer = (undo) => trial.def
   await change(file);
 }
 
-/** Sets `fence = no` on all running nodes until the test ends. Before all are back, a fence would still have a cause. */
-async function turnFenceOff(trial, test) {
-  for (const node of trial.ctdb.nodes)
-    await changeFile(
-      trial,
-      node,
-      'etcd',
-      (file) => appendFile(file, 'fence = no\n'),
-      (undo) => test.after(() => existsSync(node.plan.directory) && undo()),
-    );
+/** Sets `fence = no` on all running nodes, for good: a fence still has a cause for 5 s after a node is back. */
+async function turnFenceOff({ ctdb }) {
+  const line = 'fence = no\n';
+  for (const { plan } of ctdb.nodes) {
+    const file = join(plan.directory, 'etc/etcd');
+    if (!(await readFile(file, 'utf8')).endsWith(line)) await appendFile(file, line);
+  }
 }
 
 const WITHOUT_FENCE = ['granted twice', 'records lost', 'ban of 300 s'];
@@ -90,11 +86,11 @@ async function addressOfPort({ ctdb }, node, port) {
   return address;
 }
 
-stage('the fence and the administrator', {}, (scene) => {
+stage('the administrator turns the fence off', {}, (scene) => {
   scene.long(
     'fence = no holds for a leader that runs already, and both sides grant one file',
-    async (trial, play, test) => {
-      await turnFenceOff(trial, test);
+    async (trial, play) => {
+      await turnFenceOff(trial);
       const { leader, network } = trial;
       // One after the other, or CTDB's own ban could come first and hide a stop.
       const fault = async () => {
@@ -114,14 +110,16 @@ stage('the fence and the administrator', {}, (scene) => {
     },
   );
 
-  scene.long('with fence = no, the holder of a hung ctdbd is still ended', async (trial, play, test) => {
+  scene.long('with fence = no, the holder of a hung ctdbd is still ended', async (trial, play) => {
     const { leader } = trial;
-    await turnFenceOff(trial, test);
+    await turnFenceOff(trial);
     await play({ lost: [leader], fault: () => trial.hang(leader.ctdbd()), tolerated: WITHOUT_FENCE });
     assert.equal(trial.judge.lines(/\[lost-ctdbd\]$/).length, 1);
     assert.deepEqual(stopsOf(trial), []);
   });
+});
 
+stage('the fence and the administrator', {}, (scene) => {
   scene.long("an administrator's ban is not shortened", async (trial, play) => {
     const { other, network } = trial;
     const fault = async () => {

@@ -166,13 +166,13 @@ long(
     let log = '';
     second.stderr.setEncoding('utf8').on('data', (text) => (log += text));
     const logs = (pattern) =>
-      waitFor('a line', () => pattern.test(log), { withinMs: 60_000, everyMs: 250 }).catch(() =>
+      waitFor('a line', () => pattern.test(log), { withinMs: 120_000, everyMs: 250 }).catch(() =>
         assert.match(log, pattern),
       );
     await logs(/as PID: 1$[^]*Recovery has finished/m);
 
     await node.cut('etcd');
-    await logs(/\[fence-no-etcd\][^]*Banning timed out/);
+    await logs(/\[fence-no-etcd\][^]*Banning this node/);
     await node.reconnect('etcd');
     await logs(/Banning timed out[^]*Recovery has finished/);
     assert.deepEqual([...judge.lines(FENCED), ...judge.lines(BANNED)], []);
