@@ -31,7 +31,8 @@ is_ok() { ctdb status 2>/dev/null | grep -q '^pnn:0 .* OK (THIS NODE)' && ctdb s
 has_changed() { is_held && [ "$(lock_keys)" != "$1" ]; }
 is_gone() { [ ! -e "/proc/$1" ]; }
 is_confined() { [[ "$(cat "/proc/$1/attr/current" | tr -d '\0')" == *:ctdbd_t:* ]]; }
-says() { grep -q "$1" /var/log/ctdb/log.ctdb; }
+# A slow machine can fence the node before smbd runs. That stop fails, because any of the hidden processes might be smbd.
+says() { tail -n "+$lines_before_smbd" /var/log/ctdb/log.ctdb | grep -qE "$1"; }
 # What the kernel refused since the start, or wrote down because the system is permissive.
 denials() { ausearch --input-logs --start boot --message AVC,USER_AVC,SELINUX_ERR --interpret 2>/dev/null; }
 
@@ -77,7 +78,7 @@ has_session() { ps -C smbd -o uid=,label= | grep -q '65534 .*:smbd_t:'; }
 has_no_session() { ! has_session && pgrep -x smbd; }
 is_not_suspended() { pgrep -x smbd && ! pgrep --runstates T smbd; }
 has_no_address() { ! ip address show dev lo | grep -q 192.0.2.7; }
-has_not_failed() { ! says 'fence-failed\|fence-blind\|fence-no-tickle'; }
+has_not_failed() { ! says 'fence-(failed|blind|no-tickle)'; }
 has_priority() { [ "$(ps -o nice= -p "$1" | tr -d ' ')" = -20 ]; }
 has_tickled() { denials | grep -q 'avc: *granted .*comm=ctdb .*tclass=rawip_socket'; }
 
@@ -102,6 +103,8 @@ check 'the fence runs in ctdbd_t' is_confined "$(pgrep -x ctdb_etcd_fence)"
 check 'it has the highest priority' has_priority "$(pgrep -x ctdb_etcd_fence)"
 start_smbd
 check 'a session runs in smbd_t' within 60 has_session
+check 'the node serves' within 120 is_ok
+lines_before_smbd=$(wc -l </var/log/ctdb/log.ctdb)
 systemctl stop etcd
 check 'the node fences itself without etcd' within 120 says 'Banning this node for 6 seconds'
 check 'the session is killed' within 60 has_no_session
