@@ -195,9 +195,10 @@ export class ModelNode {
 
   /** CTDB runs no `releaseip` for an address that is gone. */
   #removeAddresses() {
-    const { releaseMs } = this.#world;
-    const couldRelease =
-      this.isWorking && !this.isShuttingDown && this.#wokeAtMs < this.sessions.suspendedAtMs;
+    const { nowMs, releaseMs } = this.#world;
+    // Within a tick the fence comes first, so a ctdbd that is waking has not run yet.
+    const wokeAtMs = nowMs - this.#workedAtMs > FREEZE_MS ? nowMs : this.#wokeAtMs;
+    const couldRelease = this.isWorking && !this.isShuttingDown && wokeAtMs < this.sessions.suspendedAtMs;
     if (this.hasAddresses && couldRelease && releaseMs <= SURE_RELEASE_MS)
       this.#world.fail(`the fence of node ${this.pnn} removes an address that CTDB would have released`);
     this.#addressesGoAtMs = 0;
@@ -362,6 +363,7 @@ export class ModelNode {
     if (nowMs >= this.ban?.untilMs) {
       if (!this.isFrozen) world.fail(`CTDB bans node ${this.pnn} for 300 s: it is not frozen`);
       this.ban = undefined;
+      this.#flags += 1; // samba, `ctdb_ban_node_event`
     }
     this.recoverd.tick();
     if (!this.isRecovering) this.isUnhealthy = !this.hasStorage;

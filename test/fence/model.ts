@@ -204,6 +204,8 @@ export class Model {
     const isGrantedTwice = Math.max(one.sessions.sinceMs, other.sessions.sinceMs) <= this.#grantedAtMs[pair];
     if (isGrantedTwice && !other.isPaused && nowMs > this.excusedUntilMs)
       this.fail(`node ${one.pnn} has stopped counting node ${other.pnn}, and both serve files`);
+    // A stopped node is also banned without a cause, to protect cached writes. Its addresses are then CTDB's business.
+    const isFenced = other.ban !== undefined && !(other.isStopped && this.cachesWrites);
     // Addresses move only after a recovery without their node.
     if (
       isGivenUp &&
@@ -218,6 +220,6 @@ export class Model {
           other.sessions.suspendedAtMs + RELEASE_MS,
         )
     )
-      if (other.isHung || other.ban !== undefined) this.fail(`node ${other.pnn} keeps its addresses`);
+      if (other.isHung || isFenced) this.fail(`node ${other.pnn} keeps its addresses`);
   }
 }
