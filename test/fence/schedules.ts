@@ -492,7 +492,8 @@ const EVENTS = {
   'etcd fails': (model) => model.etcd.failUntil(model.nowMs + model.random.between(1_000, 12_000)),
   'hang or wake': (model, node) => {
     // An assumption of docs/design/proofs.md: ctdbd answers once more after others have stopped or banned it.
-    if (model.nowMs - node.inactiveAtMs <= STEP_MS && node.isStopped) model.run(STEP_MS);
+    const wasStopped = node.isStopped || node.ban === undefined;
+    if (model.nowMs - node.inactiveAtMs <= STEP_MS && wasStopped) model.run(STEP_MS);
     node.isHung = node.isAlive && !node.isHung;
   },
   'die or boot': (model, node) => {
