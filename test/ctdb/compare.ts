@@ -17,7 +17,7 @@ import { writeBlock } from './support/pauses-table.ts';
 const USAGE = `Usage: [CTDB_HELPER=BINARY] npm run compare:ctdb -- [OPTION]...
   --only REGEX       the rows with such a name, for example 'default leader stall 14'
   --list             prints the names
-  --jobs N           so many clusters side by side; 3
+  --jobs N           so many clusters side by side; 3. Rows with a ratio run first, on one
   --release NAME     of Debian, for its CTDB: ${CTDB_RELEASES.join(', ')}
   --results FILE     gets each result as it comes; dist/compare.jsonl. A run with the same binary goes on from there
   --again            first forgets this binary's results of the chosen rows
@@ -94,9 +94,9 @@ const running = new Map();
 /** A guess, in seconds, for sharing out the work. */
 const costOf = ({ row }) => 15 + (row.lengthS ?? (row.fault === 'power' ? row.limits.giveUpMs / 1_000 : 5));
 
-/** The longest trial that is owed on a cluster of this kind, or else of the kind that has the most work for each job. */
-function nextTask(kind) {
-  const owed = rows.map(judged).flatMap(({ row, results: own, trials }) =>
+/** The longest trial that these rows owe on a cluster of this kind, or else of the kind that has the most work for each job. */
+function nextTask(chosen, kind) {
+  const owed = chosen.map(judged).flatMap(({ row, results: own, trials }) =>
     row.locks.flatMap((lock) => {
       const begun = [...own, ...[...running.keys()].filter((task) => task.row === row)];
       const length = trials - begun.filter((one) => one.lock === lock).length;
@@ -132,7 +132,7 @@ function record({ row, lock }, result) {
     if (exception === undefined) say(`${row.name} ${next}: ${condition}: ${text}`);
 }
 
-async function work() {
+async function work(chosen) {
   let bed, kind;
   const dispose = async () => {
     const old = bed;
@@ -154,7 +154,7 @@ async function work() {
     }
   };
   while (Date.now() - startMs < Number(values.minutes) * 60_000) {
-    const task = nextTask(kind);
+    const task = nextTask(chosen, kind);
     if (task === undefined && running.size === 0) break;
     if (task !== undefined) {
       const ended = perform(task).then((result) => {
@@ -168,7 +168,9 @@ async function work() {
   }
   await dispose();
 }
-await Promise.all(Array.from({ length: Number(values.jobs) }, work));
+// Our pause in these rows is work for the processor, and that with a lock file is a timer. So other clusters distort the ratio.
+await work(rows.filter(({ ratio }) => ratio !== undefined));
+await Promise.all(Array.from({ length: Number(values.jobs) }, () => work(rows)));
 removeTemporaryDirectory(directory);
 
 const all = rows.map(judged);
@@ -200,7 +202,7 @@ if (values.write) {
     `${tablesOf(all)}
 
 Measured with version ${version} by \`npm run compare:ctdb\`: smbd and CTDB ${ctdbVersion} on three nodes with two public addresses each,
-up to ${Math.max(...jobs)} clusters at a time on ${cpus().length} cores, at a load of ${Math.min(...loads).toFixed(1)} to ${Math.max(...loads).toFixed(1)}. A figure is one trial. Rows with a ratio, and rows whose
+up to ${Math.max(...jobs)} clusters at a time on ${cpus().length} cores, at a load of ${Math.min(...loads).toFixed(1)} to ${Math.max(...loads).toFixed(1)}. A figure is one trial. Rows with a ratio, which run alone, and rows whose
 first pause was over 5 s longer than with the lock file, have the median of 3 to 7.
 `,
   );
