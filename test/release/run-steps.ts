@@ -10,13 +10,7 @@ const INHERITED = /^(PATH|HOME|LANG|TMPDIR|\w+_proxy|npm_config_\w+|NODE_EXTRA_C
 // How node:test reports a skipped test or suite, a test that is still to do, and a file without tests.
 const NOT_RUN = /^ *﹣ .*|^ℹ (todo [1-9]\d*|tests 0)$/m;
 
-// What computes gives way at once to a process that wakes up. SCHED_IDLE counts only within a session where the kernel
-// groups by session (sched(7), autogroup), so the step gets a session of its own, with the lowest weight.
-const WHEN_IDLE = [
-  ...['setsid', 'sh', '-c'],
-  '[ ! -e /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec chrt --idle 0 "$@"',
-  'sh',
-];
+const WHEN_IDLE = [join(import.meta.dirname, 'when-idle.sh')];
 
 /** Resolves to the outcome, when no process of the command is left. Its output goes to `log` in `directory`. */
 async function execute(words, root, directory, signal) {
