@@ -18,6 +18,13 @@ export const EXCEPTIONS = [
     most: 2,
     fits: (row) => row.fault === 'hang' && lasts(row, row.limits.patienceMs),
   },
+  // After a pause CTDB has one second, which on a busy node is enough for only one of the two addresses.
+  {
+    name: 'no-releaseip',
+    condition: 'events',
+    most: 1,
+    fits: (row) => row.fault === 'stall' && lasts(row, row.limits.lastMomentMs),
+  },
   // A leader that has lost the lock in its pause starts a recovery when it wakes.
   {
     name: 'long-ban',
