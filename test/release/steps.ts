@@ -15,6 +15,8 @@ export const SETUPS = {
 
 /** The files that not every step depends on. The first pattern that fits counts; a file that fits none counts for all. */
 const PARTS = {
+  // No step runs a command of these, and they get figures that the steps measure.
+  figures: /^(CONTRIBUTING\.md|docs\/(design\/.*|reference\/pauses)\.md)$/,
   docs: /\.md$/,
   testFiles: /\.test\.ts$/,
   lint: /^(cspell\.json|eslint\.config\.mjs|\.(prettier|markdownlint|dependency-cruiser)[^/]*)$/,

@@ -4,6 +4,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { SETUPS, stepsOf } from '../../release/steps.ts';
+import { PAGES } from '../../support/page-blocks.ts';
 
 const CHECKOUT = join(import.meta.dirname, '../../..');
 const STEPS = stepsOf(globSync('test/**/*.ts', { cwd: CHECKOUT }));
@@ -47,11 +48,18 @@ void describe('the steps of a release', () => {
 
   test('are voided by a page only if they read or install it, and by a test only if they run it', () => {
     assert.deepEqual(voidedBy('README.md'), ['tests', 'check', 'systemd', 'packages', 'containers']);
+    assert.deepEqual(voidedBy('docs/reference/pauses.md'), ['tests', 'check']);
     const voided = STEPS.filter(({ dependsOn }) => dependsOn('test/ctdb/handover.test.ts'));
     assert.deepEqual(
       voided.map(({ name }) => name),
       ['tests/real-time', 'tests/parallel', 'check', 'ctdb/handover'],
     );
+  });
+
+  test('are voided by each page that has a block which a test runs', () => {
+    const withBlocks = [...PAGES].filter(([, text]) => /^```\w+ \S/m.test(text));
+    assert.ok(withBlocks.length > 0);
+    for (const [page] of withBlocks) assert.ok(voidedBy(`docs/${page}`).includes('systemd'), page);
   });
 
   test('leave out no file of tests', () => {
