@@ -33,11 +33,19 @@ export const EXCEPTIONS = [
     fits: (row) => row.role === 'leader' && row.fault === 'stall' && lasts(row, row.limits.lastMomentMs),
   },
   // etcd hears from the leader again while TCP's backoff still keeps it from the two other nodes, which then stop.
-  ...Object.entries({ cut: 'short-cut', stall: 'leader-reset' }).map(([fault, name]) => ({
-    name,
+  {
+    name: 'short-cut',
     condition: 'stop',
     most: 2,
     fits: (row) =>
-      row.name.startsWith(`fast leader ${fault}`) && lasts(row, row.limits.releaseMs, row.limits.patienceMs),
-  })),
+      row.name.startsWith('fast leader cut') && lasts(row, row.limits.releaseMs, row.limits.patienceMs),
+  },
+  // The same for longer, because a stalled leader's fence cannot release the lock meanwhile.
+  {
+    name: 'leader-reset',
+    condition: 'stop',
+    most: 2,
+    fits: (row) =>
+      row.name.startsWith('fast leader stall') && lasts(row, row.limits.releaseMs, row.limits.lastMomentMs),
+  },
 ];
