@@ -26,12 +26,13 @@ export const EXCEPTIONS = [
     fits: (row) => row.fault === 'stall' && lasts(row, row.limits.lastMomentMs),
   },
   // A leader that has lost the lock in its pause starts a recovery when it wakes.
-  {
+  // The ban then meets the client of each of its addresses, which has connected again during the pause.
+  ...Object.entries({ ban: 1, panic: 2 }).map(([condition, most]) => ({
     name: 'long-ban',
-    condition: 'ban',
-    most: 1,
+    condition,
+    most,
     fits: (row) => row.role === 'leader' && row.fault === 'stall' && lasts(row, row.limits.lastMomentMs),
-  },
+  })),
   // etcd hears from the leader again while TCP's backoff still keeps it from the two other nodes, which then stop.
   {
     name: 'short-cut',
