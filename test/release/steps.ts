@@ -114,7 +114,7 @@ export function stepsOf(paths) {
     lane: 'installing',
     needs: ['binary', 'deb', 'packages'],
     entries: matching(/^test\/package\/[^/]*\.test\.ts$/),
-    uses: ['package', 'ctdb', 'docs'],
+    uses: ['package', 'ctdb', 'docs', 'figures'],
   });
   add('selinux', 'npm run test:selinux -- --no-build', {
     lane: 'installing',

@@ -48,7 +48,7 @@ void describe('the steps of a release', () => {
 
   test('are voided by a page only if they read or install it, and by a test only if they run it', () => {
     assert.deepEqual(voidedBy('README.md'), ['tests', 'check', 'systemd', 'packages', 'containers']);
-    assert.deepEqual(voidedBy('docs/reference/pauses.md'), ['tests', 'check']);
+    assert.deepEqual(voidedBy('docs/reference/pauses.md'), ['tests', 'check', 'packages']);
     const voided = STEPS.filter(({ dependsOn }) => dependsOn('test/ctdb/handover.test.ts'));
     assert.deepEqual(
       voided.map(({ name }) => name),
