@@ -20,12 +20,13 @@ async function handover(node, ...args) {
 const RELEASE_WITH_ROLES = RELEASE_1_3;
 
 // Runs its arguments in a new pid namespace, where the pid of the node's ctdbd is that of another ctdbd, which has a fence.
-const NAMESAKE = `export CTDBD=$(ctdb getpid) ready=$(mktemp -u); mkfifo $ready
-be='mount -t tmpfs tmpfs /run/ctdb; printf $0 >/proc/self/comm; echo >$ready; sleep infinity; :'
+// The pipe stays open: opened anew, it can be at its end, because the first writer has not closed it yet.
+const NAMESAKE = `export CTDBD=$(ctdb getpid); ready=$(mktemp -u); mkfifo $ready; exec 3<>$ready
+be='mount -t tmpfs tmpfs /run/ctdb; printf $0 >/proc/self/comm; echo >&3; sleep infinity; :'
 echo $((CTDBD - 1)) >/proc/sys/kernel/ns_last_pid
-for name in ctdbd ctdb_etcd_fence; do unshare --mount --propagation unchanged sh -c "$be" $name & read -r _ <$ready; done
+for name in ctdbd ctdb_etcd_fence; do unshare --mount --propagation unchanged sh -c "$be" $name & read -r _ <&3; done
 test "$(cat /proc/$CTDBD/comm)" = ctdbd
-"$@"`;
+"$@" 3>&-`;
 const BESIDE_A_NAMESAKE = [
   ...'--pid --fork --mount-proc --propagation unchanged sh -ec'.split(' '),
   NAMESAKE,
@@ -84,7 +85,8 @@ void describe('handover', () => {
       ['fence-unknown'],
       JSON.stringify(unknown),
     );
-    assert.match((await apart.run(HELPER, ['status', '--openmetrics'])).stdout, /^ctdb_etcd_lock_fenced 0$/m);
+    const metrics = await apart.run(HELPER, ['status', '--openmetrics']);
+    assert.match(metrics.stdout, /^ctdb_etcd_lock_fenced 0$/m, JSON.stringify(metrics));
     const { status, leader: pnn, error } = await handover(apart, '--to', String(target.pnn));
     assert.deepEqual([status, pnn], [0, target.pnn], error);
   });
