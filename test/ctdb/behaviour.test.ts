@@ -24,10 +24,6 @@ const openFiles = (pid) =>
   });
 
 const TOOK = /^Took cluster lock/;
-const ANSWERED = /^High RECLOCK latency|^Unable to take cluster lock|able to take recovery lock/;
-
-/** From this time for a helper's answer on, CTDB warns (RecLockLatencyMs). */
-const STARVED_S = 1;
 
 const CUT_OFF = [
   /cannot reach node \d \(\S+\), node \d \(\S+\).*\[fence-no-etcd\]/,
@@ -50,10 +46,6 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
     judge.assertNoComplaint(...except);
     return leader;
   };
-
-  /** Seconds from `fromMs` to the first "Took cluster lock". */
-  const tookAfter = async (fromMs, nodes = ctdb.nodes) =>
-    ((await judge.awaitLine(TOOK, nodes)).atMs - fromMs) / 1000;
 
   before(async () => {
     scene = await Scene.make();
@@ -156,31 +148,6 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
       await settle(...except);
     });
   }
-
-  void it('has a leader without another round of CTDB when the helper is killed in the middle of a recovery', async (test) => {
-    for (let round = 0, starved = 0; round - starved < (SHORT ? 3 : 10); round += 1) {
-      leader = await ctdb.allOk();
-      judge = new Judge(ctdb);
-      const holder = leader.holder();
-      assert.ok(holder !== undefined);
-      const recovery = ctdb.node(round % 3).run('/usr/bin/ctdb', ['-T', '20', 'recover'], 30_000);
-      // Next comes every node's check of the lock, which finds it free now, and takes it for a moment.
-      await leader.log.awaitLine(/databases recovered/, judge.since(leader), { everyMs: 2 });
-      const fromMs = Date.now();
-      sendSignal(holder.pid, 'SIGKILL');
-      const seconds = await tookAfter(fromMs);
-      await recovery;
-      if (seconds < 4.5) continue;
-      // Six helpers start at once. Where other clusters leave them no processor, they miss CTDB's round whatever they do.
-      const answerS = ((await judge.awaitLine(ANSWERED)).atMs - fromMs) / 1000;
-      const told = `a leader after ${seconds} s, the first answer after ${answerS} s`;
-      assert.ok(answerS > STARVED_S, `${told}\n${judge.lines(/lock/).join('\n')}`);
-      starved += 1;
-      assert.ok(starved <= 10, `this machine is too busy: ${told}`);
-      test.diagnostic(`a round is repeated: ${told}`);
-    }
-    await settle(/able to take recovery lock/, /Took recovery lock from daemon/, /High RECLOCK latency/);
-  });
 
   void it('lets go when recoverd is killed', async () => {
     const old = leader;

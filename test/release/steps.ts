@@ -108,7 +108,10 @@ export function stepsOf(paths) {
     needs: ['binary', 'ctdb'],
     uses: ['ctdb'],
   });
-  steps.find(({ name }) => name === 'ctdb/fence-ceph')?.needs.push('ceph');
+  for (const step of steps) {
+    if (step.name === 'ctdb/fence-ceph') step.needs.push('ceph');
+    if (step.name === 'ctdb/killed-in-recovery') step.lane = 'alone';
+  }
 
   add('packages', 'npm run test:package -- --no-build', {
     lane: 'installing',
