@@ -33,6 +33,13 @@ export const EXCEPTIONS = [
     most,
     fits: (row) => row.role === 'leader' && row.fault === 'stall' && lasts(row, row.limits.lastMomentMs),
   })),
+  // A client of each address can connect again in the moment in which the node becomes inactive. That happens with a lock file too.
+  {
+    name: 'stop-or-ban',
+    condition: 'panic',
+    most: 2,
+    fits: (row) => ['stop', 'ban'].includes(row.fault),
+  },
   // etcd hears from the leader again while TCP's backoff still keeps it from the two other nodes, which then stop.
   {
     name: 'short-cut',
