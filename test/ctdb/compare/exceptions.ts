@@ -56,4 +56,12 @@ export const EXCEPTIONS = [
     fits: (row) =>
       row.name.startsWith('fast leader stall') && lasts(row, row.limits.releaseMs, row.limits.lastMomentMs),
   },
+  // Each connection has its own backoff. If the leader's returns first, the two followers see a half cut.
+  {
+    name: 'short-cut',
+    condition: 'stop',
+    most: 1,
+    fits: (row) =>
+      row.name.startsWith('fast follower cut') && lasts(row, row.limits.releaseMs, row.limits.patienceMs),
+  },
 ];
