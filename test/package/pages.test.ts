@@ -86,7 +86,7 @@ async function inOneStop(change) {
     withinMs: 60_000,
   });
   await change();
-  await onAll('onnode all systemctl start ctdb');
+  await onAll('onnode -p all systemctl start ctdb');
   await site.allOk(nodes);
 }
 
@@ -142,7 +142,7 @@ void describe('the pages about etcd and migration', () => {
   });
 
   test('a cluster goes over from a lock file in one stop, and back', async () => {
-    await onAll('onnode all systemctl start ctdb');
+    await onAll('onnode -p all systemctl start ctdb');
     await site.allOk(nodes);
     const theirs = site.root.fingerprint(HELPER);
 
