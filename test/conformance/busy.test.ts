@@ -85,7 +85,8 @@ void describe('on a busy node', () => {
       await new Promise((resolve) => strace.stderr.once('data', resolve));
       const output = ctdbd.run([], { isElection });
       await ctdbd.until('the helper answers', () => output() !== '');
-      strace.kill();
+      // After SIGTERM strace detaches thread by thread, and hangs for good if the helper calls execve just then.
+      strace.kill('SIGKILL');
       await new Promise((resolve) => strace.once('close', resolve));
       for (const client of clients) client.destroy();
 
