@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
-import { listOf, setUp, Site } from './site.ts';
+import { despiteFalseLongRecovery, listOf, setUp, Site } from './site.ts';
 import { Writer } from './writer.ts';
 
 const namesOf = ({ nodes }) => nodes.map(({ name }) => name).sort();
@@ -91,11 +91,13 @@ describe('a hardware refresh', () => {
     await site.fromEach('well');
   });
 
-  test('all nodes stop, and start again', async () => {
+  test('all nodes stop, and start again', async (t) => {
     await site.fromEach('stop-all', site.nodes.slice(-1));
     for (const node of site.nodes) await node.run('! pgrep -x "ctdbd|smbd"');
-    await Promise.all(site.nodes.map((node) => node.run('systemctl start ctdb')));
-    await site.fromEach('well');
+    await despiteFalseLongRecovery(t, site.nodes, async () => {
+      await Promise.all(site.nodes.map((node) => node.run('systemctl start ctdb')));
+      await site.fromEach('well');
+    });
     await site.writeThrough(site.nodes[0]);
   });
 });

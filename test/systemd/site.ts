@@ -24,6 +24,25 @@ export async function exchangeKeys(machines) {
   for (const machine of machines) await machine.run(`echo '${keys.join('')}' >>.ssh/authorized_keys`);
 }
 
+/**
+ * Known failure: `check` warns `ctdb-long-recovery` on a healthy cluster if a recovery has waited for the event `startup`
+ * until that timed out, which can happen at any start. If `startAndCheck` fails so, and the log has that cause, the
+ * remedy of docs/reference/messages.md has to end the warning. Any other failure counts.
+ */
+export async function despiteFalseLongRecovery(t, nodes, startAndCheck) {
+  const search = `journalctl -u ctdb --since @${Math.floor(Date.now() / 1_000)} | grep 'startup event timed out'`;
+  try {
+    await startAndCheck();
+  } catch (error) {
+    if (!error.message.includes('[ctdb-long-recovery]')) throw error;
+    const searches = await Promise.all(nodes.map((node) => node.try(search)));
+    if (!searches.some(({ status }) => status === 0)) throw error;
+    t.diagnostic('known failure: ctdb-long-recovery after a start');
+    await nodes[0].run('ctdb recover');
+    await nodes[0].until(`export HOME=/root\n${pageBlock('sh well')}`);
+  }
+}
+
 /** A cluster, and the machine of its administrator, where `init` runs. */
 export class Site {
   nodes = [];
