@@ -20,6 +20,13 @@ const run = async (remedy, hand) => {
   return typed;
 };
 
+/** As when-it-fails.md says. A member that lags can check a token before it has learnt of it (etcd-io/etcd#18437). */
+const runAndRepeatDefrag = (remedy, hand) =>
+  run(remedy, hand).catch((error) => {
+    if (!/Failed to defragment .*invalid auth token/.test(error.message)) throw error;
+    return run(remedy.replace(/etcdctl compact [^;]*; /, ''), hand);
+  });
+
 /** `set KEY = VALUE`, in the helper's file. */
 const set = (remedy, hand) => {
   const [, key = '', value = ''] = /\bset ([a-z_ ]+) = (\S+)/.exec(remedy) ?? [];
@@ -190,7 +197,7 @@ export const BREAKAGES = [
         "head -c 1000000 /dev/zero | tr '\\0' x > fill; for i in $(seq 40); do etcdctl put /fill < fill || break; done",
       );
     },
-    steps: [{ id: 'alarms-raised', mend: run }],
+    steps: [{ id: 'alarms-raised', mend: runAndRepeatDefrag }],
   },
   {
     what: "a stranger's key is in the lock's directory",
