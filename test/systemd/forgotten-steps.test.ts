@@ -9,6 +9,8 @@ import { waitFor } from '../support/wait.ts';
 import { listOf, Site } from './site.ts';
 
 const JOIN = 'ctdb_etcd_lock join fs1.bundle';
+// CTDB refuses this during a recovery, which follows each stop or start of a node.
+const RELOAD = 'ctdb reloadnodes';
 const ETCDCTL = '. /etc/ctdb-etcd/etcdctl.sh; etcdctl';
 
 /** Waits until `check` complains of just these, and resolves to their texts with the remedies. */
@@ -96,7 +98,7 @@ describe('check names the step that was forgotten', { skip: RELEASE_1_2.lacking 
       assert.match(await complains(t, fs4, 'ctdb-rival', 'ctdb-alone', 'ctdb-node-down'), /ctdb reloadnodes/);
     });
     await fs3.run('systemctl stop ctdb');
-    await fs1.run('ctdb reloadnodes');
+    await fs1.until(RELOAD);
   });
 
   test('join on a node that was off during a growth', async (t) => {
@@ -105,7 +107,7 @@ describe('check names the step that was forgotten', { skip: RELEASE_1_2.lacking 
     assert.match(await complains(t, fs1, 'ctdb-nodes-differ', 'ctdb-node-down'), /fs3.* lacks fs4.* join /);
     await site.runOn(fs3, JOIN);
     await complains(t, fs3, 'ctdb-reload');
-    await fs3.run('ctdb reloadnodes');
+    await fs3.until(RELOAD);
     await fs4.run('systemctl start ctdb');
     await assertWell(t);
   });
@@ -114,7 +116,7 @@ describe('check names the step that was forgotten', { skip: RELEASE_1_2.lacking 
     await site.init(`ctdb_etcd_lock init --out files ${listOf(4, 'fs4').join(' ')}`);
     await fs4.run('systemctl stop ctdb');
     for (const node of [fs1, fs2, fs3]) await site.runOn(node, JOIN);
-    await fs1.run('ctdb reloadnodes');
+    await fs1.until(RELOAD);
     await whileRefused(fs4, fs1, async () => {
       assert.match(await complains(t, fs1, 'ctdb-stranger'), /fs4.* is retired/);
       await complains(t, fs4, 'joined-retired', 'ctdb-rival', 'ctdb-alone', 'ctdb-node-down');
