@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import { waitFor } from '../support/wait.ts';
 import { PUBLIC_ADDRESS } from './site.ts';
 
-// Writes numbered records until /root/stop exists, and notes when each was acknowledged.
+// Writes numbered records until /root/stop exists, and notes when each was acknowledged. No number is tried twice: smbd can
+// carry out an abandoned attempt after the recovery, and would then truncate the file of the next one.
 const SCRIPT = `for ((n = 1; ; n++)); do
   [ ! -e /root/stop ] || exit 0
   echo $n >/root/record
-  until timeout 10 smbclient //${PUBLIC_ADDRESS}/files -U alice%secret -c "put /root/record $n"; do sleep 0.2; done
+  timeout 10 smbclient //${PUBLIC_ADDRESS}/files -U alice%secret -c "put /root/record $n" || { sleep 0.2; continue; }
   echo $n $(date +%s%3N) >>/root/acknowledged
   sleep 0.5
 done`;
