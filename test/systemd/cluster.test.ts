@@ -50,6 +50,16 @@ async function untilHealthy(ctdbNodes = nodes) {
 
 const holder = async (node = nodes[0]) => JSON.parse(await node.until('ctdb_etcd_lock status --json')).holder;
 
+/** The logs go with the nodes, and only they tell why the lock was lost. */
+async function assertKept(revision) {
+  const now = await holder();
+  if (now.create_revision === revision) return;
+  const search = `journalctl -o short-precise -u ctdb -u ctdb-etcd --since -3min |
+    grep -iE 'cluster lock|reclock|elect|banning|fenc|slow|sync duration'`;
+  const logs = await onAll(async (node) => (await node.try(search)).output);
+  assert.fail(`${now.host} has taken the lock anew, at revision ${now.create_revision}\n${logs.join('')}`);
+}
+
 async function timed(t, what, limitS, action) {
   const startMs = performance.now();
   await action();
@@ -156,7 +166,7 @@ describe('Debian 12', () => {
       }
     }
     await assertChecked();
-    assert.equal((await holder()).create_revision, create_revision);
+    await assertKept(create_revision);
   });
 
   test('a dead node is replaced, with the lock kept', async (t) => {
@@ -171,7 +181,7 @@ describe('Debian 12', () => {
     });
     assert.match(await withBundle(node, pageBlock('sh replace')), /^Nothing to change/);
     await assertChecked();
-    assert.equal((await holder()).create_revision, create_revision);
+    await assertKept(create_revision);
   });
 
   test('the cluster starts over with a new etcd, once CTDB is stopped', async (t) => {
@@ -226,6 +236,6 @@ describe('IPv6, the fast profile, a node without a member and a member without C
     await withBundle(node, `${JOIN} --replace`);
     for (const other of ctdbNodes()) await withBundle(other, JOIN);
     await assertChecked(ctdbNodes());
-    assert.equal((await holder()).create_revision, create_revision);
+    await assertKept(create_revision);
   });
 });
