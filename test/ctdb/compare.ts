@@ -6,7 +6,7 @@ import { cpus, loadavg, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeTemporaryDirectory, runChecked, temporaryDirectory } from '../support/processes.ts';
-import { EXCEPTIONS } from './compare/exceptions.ts';
+import { EXCEPTIONS, KNOWN_FAILURES } from './compare/exceptions.ts';
 import { judge } from './compare/judgment.ts';
 import { makeBed, measure } from './compare/measure.ts';
 import { ROWS } from './compare/rows.ts';
@@ -24,7 +24,7 @@ const USAGE = `Usage: [CTDB_HELPER=BINARY] npm run compare:ctdb -- [OPTION]...
   --reuse-lock-file  also takes the results with a lock file from the runs of other binaries
   --minutes N        begins no trial after this time; with 0, it only judges
   --logs DIR         where CTDB's logs are kept
-  --write            the tables into the manual, if all rows pass`;
+  --write            the tables into the manual, if no row fails`;
 
 function refuse(why) {
   console.error(`${why}\n${USAGE}`);
@@ -85,7 +85,7 @@ const say = (text) => console.log(`${Math.round((Date.now() - startMs) / 1_000)}
 
 function judged(row) {
   const own = results.filter((result) => result.row === row.name);
-  return { row, results: own, ...judge(row, own, EXCEPTIONS) };
+  return { row, results: own, ...judge(row, own, EXCEPTIONS, KNOWN_FAILURES) };
 }
 
 /** The trials under way, each with the promise of its end. Those of one `kind` can share a cluster. */
@@ -184,9 +184,11 @@ for (const one of all) {
     console.log(`         ${condition}${exception === undefined ? '' : ` (case ${exception})`}: ${text}`);
 }
 const count = (verdict) => all.filter((one) => one.verdict === verdict).length;
-console.log(`${count('passed')} passed, ${count('failed')} failed, ${count('open')} lack trials`);
+console.log(
+  `${count('passed')} passed, ${count('known')} known failures, ${count('failed')} failed, ${count('open')} lack trials`,
+);
 if (count('failed') > 0) console.log(`CTDB's logs are in ${values.logs}`);
-if (count('passed') < all.length) process.exit(1);
+if (count('passed') + count('known') < all.length) process.exit(1);
 
 if (values.write) {
   const asked = [

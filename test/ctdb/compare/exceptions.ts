@@ -65,3 +65,24 @@ export const EXCEPTIONS = [
       row.name.startsWith('fast follower cut') && lasts(row, row.limits.releaseMs, row.limits.patienceMs),
   },
 ];
+
+/**
+ * Where some trials break a bound of `EXCEPTIONS`, and we know no remedy. They have the same fields. Such a row does not fail the
+ * run, but neither has it passed.
+ */
+export const KNOWN_FAILURES = [
+  // The second after a pause can be too short for either address, also if the fence decides only when the node has woken.
+  {
+    name: 'no-releaseip',
+    condition: 'events',
+    most: 2,
+    fits: (row) => row.fault === 'stall' && lasts(row, row.limits.patienceMs),
+  },
+  // smbd panics at each attempt to connect. The client of each address makes up to six in the second until its release.
+  {
+    name: 'stop-or-ban',
+    condition: 'panic',
+    most: 12,
+    fits: (row) => ['stop', 'ban'].includes(row.fault),
+  },
+];

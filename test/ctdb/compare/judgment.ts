@@ -60,17 +60,23 @@ const PAUSE_CONDITIONS = {
 };
 
 /**
- * Returns the `findings` as `{ condition, text, exception? }`, how many `trials` the row needs with each lock, and the `verdict`:
- * `passed`, `failed`, or `open` while trials are missing.
+ * Returns the `findings` as `{ condition, text, exception?, isKnown? }`, how many `trials` the row needs with each lock, and the `verdict`:
+ * `passed`, `failed`, `known` if only `knownFailures` excuse a finding, or `open` while trials are missing.
  * @param results those of measure.ts so far, each with its `lock`. One that could not be measured has only a `failure`
  */
-export function judge(row, results, exceptions) {
+export function judge(row, results, exceptions, knownFailures) {
   const findingsOf = (conditions, ...args) =>
     Object.entries(conditions).flatMap(([condition, look]) => {
       const found = look(...args, row);
       if (!found) return [];
       const covers = (one) => one.condition === condition && one.fits(row) && found.amount <= one.most;
-      return { condition, text: found.text, exception: exceptions.find(covers)?.name };
+      const excuse = exceptions.find(covers) ?? knownFailures.find(covers);
+      return {
+        condition,
+        text: found.text,
+        exception: excuse?.name,
+        isKnown: knownFailures.includes(excuse),
+      };
     });
   const fails = (findings) => findings.some(({ exception }) => exception === undefined);
 
@@ -98,5 +104,6 @@ export function judge(row, results, exceptions) {
     if (pairs < TRIALS_IF_OVER || (!failsAtBest && pairs < MOST_TRIALS)) trials += 2;
   }
   if (pairs < trials) return { verdict: 'open', findings, trials };
-  return { verdict: fails(findings) ? 'failed' : 'passed', findings, trials };
+  if (fails(findings)) return { verdict: 'failed', findings, trials };
+  return { verdict: findings.some(({ isKnown }) => isKnown) ? 'known' : 'passed', findings, trials };
 }

@@ -20,9 +20,9 @@ const resultsOf = (lock, trials) =>
   }));
 
 /** The verdict and the broken conditions; for an open row, the number of trials that it needs. */
-function verdictOf(ours, file, { row = 'default leader stall 14', exceptions = [] } = {}) {
+function verdictOf(ours, file, { row = 'default leader stall 14', exceptions = [], known = [] } = {}) {
   const results = [...resultsOf('ours', ours), ...resultsOf('fcntl', file)];
-  const { verdict, findings, trials } = judge(rowNamed(row), results, exceptions);
+  const { verdict, findings, trials } = judge(rowNamed(row), results, exceptions, known);
   if (verdict === 'open') return `open ${trials}`;
   return [verdict, ...findings.map(({ condition, exception }) => exception ?? condition)].join(' ');
 }
@@ -116,6 +116,16 @@ void describe('the comparison with a lock file', () => {
     assert.equal(verdictOf([loss(1.6)], [10], { exceptions }), 'failed loss');
     assert.equal(verdictOf([loss(1)], [10], { exceptions, row: 'default leader cut 14' }), 'failed loss');
     assert.equal(verdictOf([{ ...loss(1), panics: ['one'] }], [10], { exceptions }), 'failed window panic');
+  });
+
+  void it('does not call a known failure a pass, and lets it excuse nothing else', () => {
+    const upTo = (most) => [{ name: 'noise', condition: 'panic', most, fits: () => true }];
+    const excuses = { exceptions: upTo(1), known: upTo(2) };
+    const panics = (length) => ({ panics: Array(length).fill('one') });
+    assert.equal(verdictOf([panics(1)], [10], excuses), 'passed noise');
+    assert.equal(verdictOf([panics(2)], [10], excuses), 'known noise');
+    assert.equal(verdictOf([panics(3)], [10], excuses), 'failed panic');
+    assert.equal(verdictOf([{ ...panics(2), hangs: ['one'] }], [10], excuses), 'failed hang noise');
   });
 
   void it('misses an event for each address that came or went without one', () => {
