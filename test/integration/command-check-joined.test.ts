@@ -8,6 +8,7 @@ import { makeSandbox } from '../support/join-sandbox.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
+import { clockAhead } from './clock-ahead.ts';
 
 let directory;
 
@@ -45,7 +46,7 @@ describe('after join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     );
     assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
 
-    const expired = await complaints(node, "faketime --exclude-monotonic '6 years'");
+    const expired = await complaints(node, clockAhead('6 years'));
     assert.deepEqual(labels(expired), ['problem tls-ended', 'problem tls-expired']);
     for (const { remedy } of expired) assert.match(remedy, / init .* join /);
 

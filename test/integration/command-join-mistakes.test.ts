@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { etcdProgram } from '../support/etcd-cluster.ts';
 import { makeSite } from '../support/join-network.ts';
 import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
+import { clockAhead } from './clock-ahead.ts';
 
 const THREE = ['fs1=10.0.0.1', 'fs2=10.0.0.2', 'fs3=10.0.0.3'];
 const WITHOUT_MEMBER = ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2', 'fs3=10.0.0.3,ctdb-only'];
@@ -138,7 +139,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 
         using site = await makeSite();
         const fs1 = await site.addLoneNode();
         const program = (await release?.build()) ?? 'ctdb_etcd_lock';
-        await fs1.run(`faketime --exclude-monotonic '10 hours' ${program} init --name FILES --out ${site.directory} ${WITHOUT_MEMBER.join(' ')}
+        await fs1.run(`${clockAhead('10 hours')} ${program} init --name FILES --out ${site.directory} ${WITHOUT_MEMBER.join(' ')}
           ${fs1.join.replace('ctdb_etcd_lock', program)}; cp -a ${site.directory} first`);
         await site.init();
         assert.match(await fs1.run(fs1.join), /update \S+client.pem/);

@@ -6,6 +6,7 @@ import { formatBundle, readBundle } from '../../src/bundle/format.ts';
 import { runAdmin } from '../support/admin-command.ts';
 import { makeSandbox } from '../support/join-sandbox.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { clockAhead } from './clock-ahead.ts';
 
 let directory;
 const join = (bundle = 'three/fs1') => `ctdb_etcd_lock join ${directory}/${bundle}.bundle`;
@@ -50,7 +51,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
       writeFileSync(`${directory}/edited.bundle`, formatBundle({ ...bundle, ...change }));
       await assertRefused(node, 'setup-damaged', join('edited'));
     }
-    await assertRefused(node, 'join-expired', `faketime --exclude-monotonic '6 years' ${join()}`);
+    await assertRefused(node, 'join-expired', `${clockAhead('6 years')} ${join()}`);
     await assertRefused(node, 'join-etcd', `${join()} --etcd /bin/true`);
     await assertRefused(node, 'join-etcd', `ln -s /run/bin/etcd private; ${join()} --etcd private`);
     await assertRefused(node, 'join-quorum', `${join()} --replace`);
@@ -162,7 +163,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
       sed -i '/^hosts/s/$/, more/; s|^cert.*|cert = /own.pem|; s/FILES/RENAMED/' etcd ctdb.conf
       iconv -t UTF-16 -o etcd etcd; cp ${directory}/six/fs1.bundle ${directory}/older.bundle
       sed -i '/cluster lock/s/$/ -v/' ctdb.conf; ctdb-config get cluster 'cluster lock' >/run/reclock`);
-    await node.run(`faketime --exclude-monotonic '1 hour' ctdb_etcd_lock init --out ${directory}/six`);
+    await node.run(`${clockAhead('1 hour')} ctdb_etcd_lock init --out ${directory}/six`);
     const steps = (await node.run(join('six/fs1'))).match(/(?<=^Done: )\S+ \S+/gm);
     assert.deepEqual(steps, [
       'update /etc/ctdb-etcd/client.pem',
@@ -179,7 +180,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.match((await node.try(join('other-ca'))).stderr, /another CA.*\[join-stale\]/);
 
     await node.run(`echo 'node address = fd00::2' >>/etc/ctdb/ctdb.conf
-      faketime --exclude-monotonic '2 hours' ctdb_etcd_lock init --out ${directory}/six --profile fast fs1=fd00::1 fs2=fd00::2,ctdb-only`);
+      ${clockAhead('2 hours')} ctdb_etcd_lock init --out ${directory}/six --profile fast fs1=fd00::1 fs2=fd00::2,ctdb-only`);
     const { stdout, stderr } = await node.try(join('six/fs1'));
     assert.match(stdout, /ctdb reloadnodes[^]*systemctl restart ctdb/);
     assert.match(stderr, /node address.*\[join-nodes\]/);
