@@ -46,9 +46,13 @@ testWithOwnNames(import.meta.url, () => {
     return helper;
   };
 
-  /** The slowest of three takes at once, all of which have to be answered `0` without a word. */
+  /**
+   * The slowest of three takes, all of which have to be answered `0` without a word. They run one after the other, because a
+   * limit is for one helper, and three that start at once wait for the processor.
+   */
   const slowestTake = async (dns, hosts) => {
-    const helpers = await Promise.all([1, 2, 3].map(() => start(dns, { hosts })));
+    const helpers = [];
+    while (helpers.length < 3) helpers.push(await start(dns, { hosts }));
     for (const helper of helpers) assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
     return Math.max(...helpers.map(({ tookMs }) => tookMs));
   };
