@@ -63,6 +63,19 @@ void describe(
       assert.deepEqual(await run([step('a'), step('b', ':')]), ['passed,passed', 'b']);
     });
 
+    test('runs a step again after a change of its marks, on what it has measured', async () => {
+      const { commit, run } = await makeCheckout();
+      const measure = 'test -e "$STEP_DIR/trial" || { echo measured >>ran; touch "$STEP_DIR/trial"; }';
+      const steps = [step('a', `${measure}; test -s a-marks`, { marks: ['a-marks'] })];
+      assert.deepEqual(await run(steps), ['FAILED', 'a,measured']);
+      commit('echo 1 >a-marks');
+      assert.deepEqual(await run(steps), ['passed', 'a']);
+      commit('echo 1 >a');
+      assert.deepEqual(await run(steps), ['passed', 'a,measured']);
+      commit(': >a-marks');
+      assert.deepEqual(await run(steps), ['FAILED', 'a']);
+    });
+
     test('runs the steps of each lane, with the set-ups that they need, and no variable that narrows a suite', async () => {
       const { run } = await makeCheckout();
       const lanes = ['alone', 'computing', 'faults', 'clusters', 'installing'];

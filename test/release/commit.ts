@@ -27,21 +27,26 @@ export class Commit {
     ].find(step.dependsOn);
   }
 
-  /** It is named after the step's command and files, so each commit that has the same ones finds it. */
+  /** Where the step keeps its log and what it has measured. */
   directoryOf(step) {
-    const inputs = [step.command, [...this.#files].filter(([path]) => step.dependsOn(path))];
+    return this.#directoryOf(step, (path) => step.dependsOn(path) && !step.marks?.includes(path));
+  }
+
+  /** It is named after the step's command and these files, so each commit that has the same ones finds it. */
+  #directoryOf(step, counts) {
+    const inputs = [step.command, [...this.#files].filter(([path]) => counts(path))];
     const hash = createHash('sha256').update(JSON.stringify(inputs)).digest('hex');
     return join(this.root, '.cache/verified', step.name, hash.slice(0, 16));
   }
 
   /** `{ commit, seconds }`; undefined unless the step has passed. */
   passOf(step) {
-    const file = join(this.directoryOf(step), 'passed');
+    const file = join(this.#directoryOf(step, step.dependsOn), 'passed');
     return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
   }
 
   recordPass(step, seconds) {
-    const directory = this.directoryOf(step);
+    const directory = this.#directoryOf(step, step.dependsOn);
     mkdirSync(directory, { recursive: true });
     writeFileSync(join(directory, 'passed.new'), JSON.stringify({ commit: this.id, seconds }));
     renameSync(join(directory, 'passed.new'), join(directory, 'passed'));

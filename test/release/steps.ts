@@ -36,6 +36,7 @@ const MODEL_PARTS = 6;
  * The steps for a commit with these files. Each has
  * - `lane`: what may run beside it, see `runSteps`
  * - `command`: for bash. `$STEP_DIR` is a directory that it finds again for as long as its files stay the same
+ * - `marks`: files that only judge what the step has measured. A change of them voids its result, but keeps `$STEP_DIR`
  * - `needs`: names in `SETUPS`
  * - `entries`: the programs or tests that it starts. test/unit/release/steps.test.ts follows their imports
  * - `dependsOn(path)`: whether a change of that file voids its result
@@ -43,12 +44,12 @@ const MODEL_PARTS = 6;
 export function stepsOf(paths) {
   const steps = [];
   const matching = (pattern) => paths.filter((path) => pattern.test(path));
-  const add = (name, command, { lane, needs = [], entries = [], uses = Object.keys(PARTS) }) => {
+  const add = (name, command, { lane, marks, needs = [], entries = [], uses = Object.keys(PARTS) }) => {
     const dependsOn = (path) => {
       const part = Object.keys(PARTS).find((one) => PARTS[one].test(path));
       return part === undefined || uses.includes(part) || entries.includes(path);
     };
-    steps.push({ name, command, lane, needs: [...needs], entries, dependsOn });
+    steps.push({ name, command, lane, marks, needs: [...needs], entries, dependsOn });
   };
   const addEach = (suite, command, traits) => {
     for (const file of matching(new RegExp(`^test/${suite}/[^/]*\\.test\\.ts$`)))
@@ -61,6 +62,8 @@ export function stepsOf(paths) {
   add('compare', 'npm run compare:ctdb -- --jobs 2 --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"', {
     lane: 'alone',
     needs: ['binary', 'ctdb'],
+    // New trials would hide the rare fault for which a row was marked.
+    marks: ['test/ctdb/compare/exceptions.ts'],
     entries: ['test/ctdb/compare.ts'],
     uses: ['compare', 'ctdb'],
   });
