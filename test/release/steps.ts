@@ -114,7 +114,8 @@ export function stepsOf(paths) {
   for (const step of steps) {
     if (step.name === 'ctdb/fence-ceph') step.needs.push('ceph');
     // These put a limit on the time of work for the processor, which other clusters lengthen.
-    if (['ctdb/killed-in-recovery', 'systemd/migration'].includes(step.name)) step.lane = 'alone';
+    if (['ctdb/killed-in-recovery', 'systemd/failover', 'systemd/migration'].includes(step.name))
+      step.lane = 'alone';
   }
 
   add('packages', 'npm run test:package -- --no-build', {
