@@ -69,7 +69,8 @@ export function judge(row, results, exceptions, knownFailures) {
     Object.entries(conditions).flatMap(([condition, look]) => {
       const found = look(...args, row);
       if (!found) return [];
-      const covers = (one) => one.condition === condition && one.fits(row) && found.amount <= one.most;
+      const covers = ({ says = () => true, ...one }) =>
+        one.condition === condition && one.fits(row) && found.amount <= one.most && says(found.text);
       const excuse = exceptions.find(covers) ?? knownFailures.find(covers);
       return {
         condition,
