@@ -58,8 +58,12 @@ export function stepsOf(paths) {
 
   for (const lane of ['real-time', 'parallel'])
     add(`tests/${lane}`, `LANE=${lane} npm run test:all`, { lane: 'alone', needs: ['binary'] });
+  // Trials count for one binary, and each commit builds another, because it names its commit. So the step keeps its first.
+  const withKeptBinary =
+    'export CTDB_HELPER=$STEP_DIR/binary; [ -e "$CTDB_HELPER" ] || cp dist/ctdb_etcd_lock "$CTDB_HELPER"';
   // Three clusters saturate two cores, which lengthens only our pauses: a lock file needs no processor.
-  add('compare', 'npm run compare:ctdb -- --jobs 2 --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"', {
+  const compare = 'npm run compare:ctdb -- --jobs 2 --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"';
+  add('compare', `${withKeptBinary}; ${compare}`, {
     lane: 'alone',
     needs: ['binary', 'ctdb'],
     // New trials would hide the rare fault for which a row was marked.
