@@ -32,6 +32,9 @@ const PARTS = {
 
 const MODEL_PARTS = 6;
 
+// These take half an hour each. They begin first, so that neither is left to run alone at the end.
+const LONGEST = ['test/systemd/life.test.ts', 'test/systemd/upgrade.test.ts'];
+
 /**
  * The steps for a commit with these files. Each has
  * - `lane`: what may run beside it, see `runSteps`
@@ -52,7 +55,8 @@ export function stepsOf(paths) {
     steps.push({ name, command, lane, marks, needs: [...needs], entries, dependsOn });
   };
   const addEach = (suite, command, traits) => {
-    for (const file of matching(new RegExp(`^test/${suite}/[^/]*\\.test\\.ts$`)))
+    const files = matching(new RegExp(`^test/${suite}/[^/]*\\.test\\.ts$`));
+    for (const file of files.sort((a, b) => LONGEST.includes(b) - LONGEST.includes(a)))
       add(`${suite}/${basename(file, '.test.ts')}`, `${command} ${file}`, { ...traits, entries: [file] });
   };
 
