@@ -18,6 +18,7 @@ import { freePort } from '../support/ports.ts';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
+import { fillDatabase } from './fill-database.ts';
 
 /** The findings, each of which has an entry in the failure guide, and a remedy when it is a warning or a problem. */
 async function check(node, configFile) {
@@ -241,8 +242,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
 
   test('a full database is a problem, and the recipe of docs/when-it-fails.md mends it', async () => {
     const node = await CheckedNode.make(ON(cluster));
-    for (let count = 0, isFull = false; !isFull; count += 1)
-      isFull = (await cluster.tryEtcdctl(['put', `/fill${count}`, 'x'.repeat(100_000)])).status !== 0;
+    await fillDatabase(cluster);
     // With --cluster, etcdctl would wait for the dead one.
     await cluster.member(0).stop();
     const json = await check(node);
@@ -353,12 +353,7 @@ void describe('a cluster with TLS and logins', () => {
 
   test('an alarm is seen by a plugin whose user etcd does not tell of it', async () => {
     const { base } = await CheckedNode.make(sound);
-    const root = { certFile: sound.cert, keyFile: sound.key, ...ROOT };
-    const fill = () => cluster.tryEtcdctl(['put', '/fill', 'x'.repeat(100_000)], root);
-    while ((await fill()).status === 0);
-    // etcd raises the alarm after it has refused the put.
-    const alarms = async () => (await cluster.tryEtcdctl(['alarm', 'list'], root)).stdout;
-    await waitFor('the alarm is raised', async () => (await alarms()).includes('NOSPACE'));
+    await fillDatabase(cluster, { certFile: sound.cert, keyFile: sound.key, ...ROOT });
     assert.match(
       (await runAdmin(['check', '--plugin'], { CTDB_BASE: base })).stdout,
       /CRITICAL - NOSPACE .*alarms-raised/,

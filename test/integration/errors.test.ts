@@ -14,6 +14,7 @@ import { freePort } from '../support/ports.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { errorOf, newLeaseId, reach, recordWatch, withinMs } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
+import { fillDatabase } from './fill-database.ts';
 
 const DIRECTORY = '/_locks/_ctdb/ERRORS/';
 const SECURE = { secure: true };
@@ -149,7 +150,7 @@ for (const release of ETCD_RELEASES) {
     test('a full database: etcd-full, and a holder renews all the same', async () => {
       const { status } = await cluster.tryEtcdctl(['put', '/held', 'x']);
       assert.equal(status, 0);
-      while ((await cluster.tryEtcdctl(['put', '/fill', 'x'.repeat(100_000)])).status === 0);
+      await fillDatabase(cluster);
       using member = await reach(cluster.hosts.split(',')[0]);
       assert.equal((await errorOf(member.grant(newLeaseId(), 9_000, withinMs()))).id, 'etcd-full');
       assert.equal((await member.confirmKey('/held', 1n, withinMs())).found?.key, '/held');
