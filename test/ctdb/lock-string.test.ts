@@ -5,6 +5,7 @@ import { describe, it } from 'node:test';
 import { startEtcd, SHORT } from './support/bed.ts';
 import { CtdbCluster, HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
 import { Judge } from './support/judge.ts';
+import { forceRecoveries } from './support/recoveries.ts';
 import { waitFor } from '../support/wait.ts';
 
 void describe('the lock string of CTDB 4.17', () => {
@@ -12,18 +13,18 @@ void describe('the lock string of CTDB 4.17', () => {
     void it(`may end in ${lockArguments}, and what the helper says stands whole in the log`, async () => {
       await using etcd = await startEtcd();
       await using ctdb = await CtdbCluster.start({ etcd, lockArguments });
-      let leader = await ctdb.allOk();
+      await ctdb.allOk();
       const judge = new Judge(ctdb);
-      for (let round = 0; round < 5; round += 1) await ctdb.node(round % 3).ctdb('recover');
+      await forceRecoveries(ctdb, 5);
+      // `ctdb recover` waits only for the leader. A node that still checks the lock would find it free after the stop.
+      const old = await ctdb.allOk();
       // Not a SIGTERM from here: CTDB sends another one as soon as it reads the end of file, and a second one ends the
       // helper before it has told anything.
-      const old = leader;
       await old.ctdb('stop');
       await judge.awaitLine(/^Took cluster lock/, ctdb.others(old));
       await ctdb.allOk(ctdb.others(old));
       await old.ctdb('continue');
-      leader = await ctdb.allOk();
-      await judge.assertTidy(leader);
+      await judge.assertTidy(await ctdb.allOk());
       judge.assertNoComplaint();
       const said = ctdb.nodes.flatMap((node) => node.log.grep(/ \[[a-z-]+\]$/));
       for (const id of ['info-took', 'info-released', 'info-held'])
