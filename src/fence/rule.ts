@@ -1,7 +1,7 @@
 /**
  * The folder `fence` guarantees that before one node gives another up, one of the two has stopped serving files, under the
  * assumptions of docs/design/proofs.md. It cannot stop writes that are already inside the storage. This file is the rule: two
- * nodes that have lost each other never both get a permission from it. test/fence checks that in a model.
+ * nodes that have lost each other never both get a permission from it. test/model checks that in a model.
  */
 import type { Facts } from './facts.ts';
 import { type Situation, situationOf } from './situation.ts';

@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
+import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { childrenOf, spawnTied } from '../support/processes.ts';

@@ -1,4 +1,4 @@
-// The wiring of the fence: the packed binary below a fake ctdbd. test/fence has the rule, and test/ctdb the real CTDB.
+// The wiring of the fence: the packed binary below a fake ctdbd. test/model has the rule, and test/ctdb the real CTDB.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
@@ -9,8 +9,8 @@ import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { removeAddresses } from '../../src/fence/stop/addresses.ts';
 import { Sessions } from '../../src/fence/stop/sessions.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';
-import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../fence/control-contract.ts';
-import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
+import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../support/control-contract.ts';
+import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { freePort } from '../support/ports.ts';
 import { isRunning, processState, runChecked } from '../support/processes.ts';

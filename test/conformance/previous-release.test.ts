@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { writeFenceReport } from '../../src/fence/report.ts';
-import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
+import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { Authority } from '../support/certificates.ts';
 import { configOf } from '../support/config-text.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';

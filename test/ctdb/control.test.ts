@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../fence/control-contract.ts';
+import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../support/control-contract.ts';
 import { runChecked } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
 import { CtdbCluster } from './support/cluster.ts';

@@ -1,6 +1,6 @@
 // Our election does all that CTDB's own does. CTDB_LOCK=fcntl runs the control.
 import assert from 'node:assert/strict';
-import { connectTo } from '../fence/control-contract.ts';
+import { connectTo } from '../support/control-contract.ts';
 import { waitFor } from '../support/wait.ts';
 import { Judge } from './support/judge.ts';
 import { RECOVERED } from './support/log.ts';

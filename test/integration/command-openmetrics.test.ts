@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { writeFenceReport } from '../../src/fence/report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
-import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
+import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { runAdmin } from '../support/admin-command.ts';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';

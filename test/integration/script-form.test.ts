@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { readFenceReport } from '../../src/fence/report.ts';
 import { inspectFenceProgram } from '../../src/inspect/fence-program.ts';
-import { FakeCtdbd } from '../fence/fake-ctdbd.ts';
+import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';

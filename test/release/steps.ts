@@ -22,7 +22,7 @@ const PARTS = {
   lint: /^(cspell\.json|eslint\.config\.mjs|\.(prettier|markdownlint|dependency-cruiser)[^/]*)$/,
   otherTests: /^(\.ci|test\/(unit|integration|conformance|bench|demo|release))\//,
   sim: /^test\/sim\//,
-  model: /^test\/fence\/(main|model.*|mutations|patterns|schedules)\.ts$/,
+  model: /^test\/model\//,
   faults: /^test\/fault\//,
   compare: /^test\/ctdb\/compare[./]/,
   ctdb: /^test\/ctdb\//,
@@ -91,7 +91,7 @@ export function stepsOf(paths) {
   };
   add('sim/schedules', 'npm run sim -- --schedules 100000 --jobs 1', sim);
   add('sim/mutations', 'npm run sim:mutations -- --jobs 1', sim);
-  const model = { lane: 'computing', entries: ['test/fence/main.ts'], uses: ['sim', 'model'] };
+  const model = { lane: 'computing', entries: ['test/model/main.ts'], uses: ['sim', 'model'] };
   add('model/mutations', 'npm run model:fence -- --mutations', model);
   for (let part = 1; part <= MODEL_PARTS; part += 1)
     add(`model/${part}`, `npm run model:fence -- --all --part ${part}/${MODEL_PARTS}`, model);

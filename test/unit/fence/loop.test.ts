@@ -1,11 +1,11 @@
-// What the fence does and tells, in which order. The model in test/fence judges whether that is safe.
+// What the fence does and tells, in which order. The model in test/model judges whether that is safe.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { DEFAULT_TCP } from '../../../src/ctdb/tcp-settings.ts';
 import { Fence } from '../../../src/fence/loop.ts';
 import { STEP_MS } from '../../../src/fence/timing.ts';
-import { addressOf, stateOf } from '../../fence/doubles.ts';
+import { addressOf, stateOf } from '../../support/fence-doubles.ts';
 
 const FAST = { deadMs: 6_000, intervalMs: 1_000, publicAddresses: ['192.0.2.1'] };
 const INACTIVE = { isRecovered: false, isRecovering: true, isFrozen: true };

@@ -1,8 +1,8 @@
 // A sample of `npm run model:fence`.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkAllPatterns } from '../../fence/patterns.ts';
-import { FAMILIES, numberOf } from '../../fence/schedules.ts';
+import { checkAllPatterns } from '../../model/patterns.ts';
+import { FAMILIES, numberOf } from '../../model/schedules.ts';
 
 test('in no pattern of cuts among up to 4 nodes do two nodes serve that have lost each other', () => {
   assert.deepEqual([2, 3, 4].map(checkAllPatterns), [

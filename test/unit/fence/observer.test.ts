@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_TCP } from '../../../src/ctdb/tcp-settings.ts';
 import { Observer } from '../../../src/fence/observer.ts';
-import { stateOf } from '../../fence/doubles.ts';
+import { stateOf } from '../../support/fence-doubles.ts';
 
 /** The limit after each reading of the kernel's settings, while the other nodes are quiet. */
 function limitsAfter(...readings) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Resets } from '../../../src/fence/resets.ts';
 import { limitsOf } from '../../../src/fence/timing.ts';
-import { stateOf } from '../../fence/doubles.ts';
+import { stateOf } from '../../support/fence-doubles.ts';
 
 const [LEADER, FOLLOWER] = [0, 1];
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decide, RULE } from '../../../src/fence/rule.ts';
 import { situationOf } from '../../../src/fence/situation.ts';
-import { LIMITS, factsOf } from '../../fence/doubles.ts';
+import { LIMITS, factsOf } from '../../support/fence-doubles.ts';
 
 // Node 1 of three looks at node 0, unless an example says otherwise. Node 2 answers.
 const DUE = { silentMs: LIMITS.patienceMs };

@@ -3,10 +3,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { listProcesses, unlessGone } from '../../src/process/process-table.ts';
-import { HelperBase } from '../support/helper-base.ts';
-import { helperProgram } from '../support/mutex-parent.ts';
-import { runChecked, spawnTied } from '../support/processes.ts';
-import { waitFor } from '../support/wait.ts';
+import { HelperBase } from './helper-base.ts';
+import { helperProgram } from './mutex-parent.ts';
+import { runChecked, spawnTied } from './processes.ts';
+import { waitFor } from './wait.ts';
 
 const PATIENCE = { withinMs: 30_000 };
 

@@ -2,8 +2,8 @@
 // test/conformance/fence.test.ts the fake ctdbd.
 import assert from 'node:assert/strict';
 import { ControlClient } from '../../src/ctdb/socket/control.ts';
-import { waitFor } from '../support/wait.ts';
-import { stateOf } from './doubles.ts';
+import { waitFor } from './wait.ts';
+import { stateOf } from './fence-doubles.ts';
 
 export const PUBLIC_ADDRESSES = ['10.99.0.7', 'fd00:99::7'];
 

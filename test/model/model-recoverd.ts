@@ -2,7 +2,7 @@
 import { marginMsOf } from '../../src/config/timing.ts';
 import { LeadKeeper } from '../../src/election/lead-keeper.ts';
 import { isLoneStart, loneWaitMs } from '../../src/election/lone-start.ts';
-import { addressOf } from './doubles.ts';
+import { addressOf } from '../support/fence-doubles.ts';
 
 const BROADCAST_MS = 1_000;
 

@@ -8,7 +8,7 @@ import { DEFAULT_TCP } from '../../src/ctdb/tcp-settings.ts';
 import { Fence } from '../../src/fence/loop.ts';
 import { RenewalDetector } from '../../src/fence/lock-watch.ts';
 import { BAN_S, STEP_MS } from '../../src/fence/timing.ts';
-import { addressOf, stateOf } from './doubles.ts';
+import { addressOf, stateOf } from '../support/fence-doubles.ts';
 import { ModelRecoverd } from './model-recoverd.ts';
 import { ModelSessions } from './model-sessions.ts';
 

@@ -3,7 +3,7 @@
  * have lost each other do not both have a permission. Sets of nodes are bit masks.
  */
 import { decide } from '../../src/fence/rule.ts';
-import { factsOf, LIMITS, peerOf } from './doubles.ts';
+import { factsOf, LIMITS, peerOf } from '../support/fence-doubles.ts';
 
 const has = (set, pnn) => ((set >> pnn) & 1) === 1;
 
