@@ -15,7 +15,7 @@ flock 8
 . test/setup/apt.sh
 install_debian_packages iproute2 iptables util-linux
 
-downloads=(etcd-server etcd-client samba samba-vfs-modules smbclient ethtool rsync openssh-server)
+downloads=(etcd-server etcd-client samba samba-vfs-modules smbclient ethtool iptables nftables rsync openssh-server)
 packages=systemd,systemd-sysv,systemd-container,dbus,ctdb,iproute2,procps,openssl
 
 download() {
