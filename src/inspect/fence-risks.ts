@@ -1,22 +1,17 @@
 /** What on this node can make the fence act too often, or do harm. */
 import type { RunCommand } from '../base/command.ts';
 import { readTcpSettings } from '../ctdb/tcp-settings.ts';
-import { findLargestDatabase, readLastRecoveryMs } from '../ctdb/tool/recovery.ts';
+import { findLargestDatabase } from '../ctdb/tool/recovery.ts';
 import { unlessGone } from '../process/process-table.ts';
 import { inspectShares } from './shares.ts';
 
 export type FenceRisks = Awaited<ReturnType<typeof inspectFenceRisks>>;
 
 export async function inspectFenceRisks(run: RunCommand) {
-  const [shares, largestDatabase, lastRecoveryMs] = await Promise.all([
-    inspectShares(run),
-    findLargestDatabase(run),
-    readLastRecoveryMs(run),
-  ]);
+  const [shares, largestDatabase] = await Promise.all([inspectShares(run), findLargestDatabase(run)]);
   return {
     shares,
     largestDatabase,
-    lastRecoveryMs,
     tcp: unlessGone(readTcpSettings, 'EACCES', 'EPERM'),
   };
 }

@@ -6,6 +6,7 @@ import { needsAction } from '../../../../src/commands/check/finding.ts';
 import { pluginResult } from '../../../../src/commands/check/plugin.ts';
 import { DEFAULT_TCP } from '../../../../src/ctdb/tcp-settings.ts';
 import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
+import { inspectFenceRisks } from '../../../../src/inspect/fence-risks.ts';
 import { healthyFacts } from '../../../support/facts.ts';
 
 function factsOf({ config, tunables, risks, report, ctdb }) {
@@ -73,8 +74,6 @@ for (const [changes, ids, text = /^/] of [
   [{ tunables: FAST, risks: database(510) }, 'ctdb-long-recovery', /locking.tdb.*raise KeepaliveLimit on/],
   [{ risks: database(2_500) }, ''],
   [{ risks: database(2_800) }, 'ctdb-long-recovery'],
-  [{ tunables: FAST, risks: { lastRecoveryMs: 5_900 } }, ''],
-  [{ tunables: FAST, risks: { lastRecoveryMs: 13_000 } }, 'ctdb-long-recovery', / 13 s/],
   [{ tunables: FAST, report: LOOP, risks: database(510) }, 'ctdb-recovery-loop', /the command$/],
   [{ report: LOOP }, ''],
   [{ config: { fence: false }, risks: { ...database(9_000), ...CEPH } }, ''],
@@ -91,6 +90,15 @@ for (const [changes, ids, text = /^/] of [
     assert.equal(found.map(({ id }) => id).join(' '), ids);
     if (found.length > 0) assert.match(diagnosticText(found[0]), text);
   });
+
+// After a cold start, a recovery waits for the event `startup` of a node whose ctdbd answers all the while.
+test('a recovery that took longer than the keepalive gives no warning', async () => {
+  const risks = await inspectFenceRisks(async (_, args) => {
+    const stdout = args.includes('uptime') ? 'Duration of last recovery/failover: 30.500000 seconds\n' : '';
+    return { kind: 'exited', code: 0, stdout, stderr: '' };
+  });
+  assert.deepEqual(runChecks(factsOf({ risks: { ...risks, ...tcp() } })).filter(needsAction), []);
+});
 
 test('the plugin says first that the node is fenced, also when its time is over', () => {
   const facts = {
