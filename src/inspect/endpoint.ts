@@ -14,6 +14,10 @@ import { type CertificateExpiry, expiryOf } from './tls/expiry.ts';
 
 // The time that a starting helper has to authenticate (config/timing.ts), without the calls that follow.
 const AUTHENTICATION_TIMEOUT_MS = 3_500;
+/** A fifteenth of the time that the helper gives a member to respond, and far above the latency of a local network. */
+export const SLOW_ROUND_TRIP_MS = 100;
+// A busy moment on either machine delays several calls in a row. So a member that seems slow is timed for this much longer.
+const CONFIRM_SLOW_MS = 1_000;
 
 /** What is known of an endpoint that responds. */
 export interface Probe {
@@ -102,7 +106,7 @@ async function addressesOf(host: string): Promise<readonly string[]> {
 
 /**
  * Connects, authenticates and reads the status. Resolves to the failure when that is not possible. Only reads.
- * @param roundTrips how many calls are timed; the shortest counts
+ * @param roundTrips how many calls are timed at least; the shortest counts
  */
 export async function probeEndpoint(
   member: AdminMember,
@@ -119,11 +123,14 @@ export async function probeEndpoint(
     // Without a password, the first call also opens the connection. So it is not timed.
     let status = await ifAllowed(callMember(member, clock, (call) => member.status(call)));
     let roundTripMs = Infinity;
-    for (let count = 0; count < roundTrips; count += 1) {
+    const timeCall = async (): Promise<void> => {
       const sentAtMs = clock.now();
       status = await ifAllowed(callMember(member, clock, (call) => member.status(call)));
       roundTripMs = Math.min(roundTripMs, clock.now() - sentAtMs);
-    }
+    };
+    for (let count = 0; count < roundTrips; count += 1) await timeCall();
+    const confirmedAtMs = clock.now() + CONFIRM_SLOW_MS;
+    while (roundTripMs > SLOW_ROUND_TRIP_MS && clock.now() < confirmedAtMs) await timeCall();
     const header =
       status?.header ??
       (await ifAllowed(callMember(member, clock, (call) => member.readDirectory(directory, call))))?.header;

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { formatDuration, formatLatency } from '../../../cli/output.ts';
-import { type Probe, roleOf } from '../../../inspect/endpoint.ts';
+import { type Probe, roleOf, SLOW_ROUND_TRIP_MS } from '../../../inspect/endpoint.ts';
 import type { CallFailure } from '../../../inspect/explain.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Finding, type Findings, finding, note, ok, orRemedy, warning } from '../finding.ts';
@@ -8,8 +8,6 @@ import { memberCertificates } from './certificates.ts';
 
 // Certificates, tokens and the comparison of logs depend on the wall clock. The lock does not.
 const CLOCK_SKEW_MS = 5_000;
-// A fifteenth of the time that the helper gives a member to respond, and far above the latency of a local network.
-const SLOW_ROUND_TRIP_MS = 100;
 // At etcd's default --bcrypt-cost of 10 it takes 70 ms. A starting helper has 3.7 s for all its calls.
 const SLOW_AUTHENTICATION_MS = 900;
 // A new token costs the member 50 to 100 ms (bcrypt), and a renewal comes every 2 s.
@@ -63,7 +61,7 @@ function* connection({ endpoint, address, resolved, version, status, roundTripMs
     : warning(
         'connect-slow',
         message,
-        'check the network, and the load and the disk of the member',
+        'check the network, and the load of this node and of the member',
         endpoint,
       );
   if (!address.secure && isIP(address.host) !== 0 && !/^(127\.|::1$)/.test(address.host))
