@@ -10,7 +10,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { Commit } from '../test/release/commit.ts';
+import { Commit, RECORD } from '../test/release/commit.ts';
 import { stepsOf } from '../test/release/steps.ts';
 
 const { values } = parseArgs({
@@ -70,6 +70,7 @@ const head = new Commit(values.root);
 const missing = stepsOf(head.paths).filter((step) => head.passOf(step) === undefined);
 const names = missing.map(({ name }) => name).join(' ');
 found.push(['steps of .ci/run --release that have not passed', names || 'none', 'none']);
+found.push([RECORD, output('git', 'status', '--porcelain', RECORD) ? 'changed' : 'committed', 'committed']);
 
 for (const [place, is, want] of found) {
   console.log(is === want ? `${place}: ${is}` : `${place}: ${is}, want ${want}`);

@@ -1,10 +1,10 @@
 // How `.ci/run --release` skips, voids and resumes, with steps of shell in a throw-away repository.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { Commit } from '../release/commit.ts';
+import { Commit, RECORD } from '../release/commit.ts';
 import { runSteps } from '../release/run-steps.ts';
 import { isRunning, spawnTied, temporaryDirectory } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
@@ -25,14 +25,16 @@ async function makeCheckout() {
   const commit = (script) =>
     shell(`${script}; git add -A; git -c user.name=test -c user.email=test@example.com commit -qm change`);
   const wordsOf = (name) => readFileSync(join(root, name), 'utf8').match(/\S+/g) ?? [];
+  shell(`mkdir -p test/release; echo {} >${RECORD}`);
   commit("git init -q; printf '%s\\n' .cache ran pid >.gitignore; touch a b");
   /** Resolves to the result of each step, and to what has run. */
-  const run = async (steps, { setups = {}, signal = new AbortController().signal } = {}) => {
+  const run = async (steps, { setups = {}, processors = 1, signal = new AbortController().signal } = {}) => {
     writeFileSync(join(root, 'ran'), '');
     const outcomes = await runSteps({
       commit: new Commit(root),
       steps,
       setups,
+      processors,
       signal,
       say: () => undefined,
     });
@@ -63,17 +65,33 @@ void describe(
       assert.deepEqual(await run([step('a'), step('b', ':')]), ['passed,passed', 'b']);
     });
 
-    test('runs a step again after a change of its marks, on what it has measured', async () => {
-      const { commit, run } = await makeCheckout();
-      const measure = 'test -e "$STEP_DIR/trial" || { echo measured >>ran; touch "$STEP_DIR/trial"; }';
-      const steps = [step('a', `${measure}; test -s a-marks`, { marks: ['a-marks'] })];
-      assert.deepEqual(await run(steps), ['FAILED', 'a,measured']);
-      commit('echo 1 >a-marks');
-      assert.deepEqual(await run(steps), ['passed', 'a']);
-      commit('echo 1 >a');
-      assert.deepEqual(await run(steps), ['passed', 'a,measured']);
-      commit(': >a-marks');
+    test('finds its passes in a clone of the commit that records them', async () => {
+      const { root, shell, commit, run } = await makeCheckout();
+      const steps = ['a', 'b'].map((name) => step(name, 'true', { dependsOn: () => true }));
+      const verified = new Commit(root).id;
+      assert.deepEqual(await run(steps), ['passed,passed', 'a,b']);
+      commit('true');
+      shell('git clone -q . clone');
+      const clone = new Commit(join(root, 'clone'));
+      for (const one of steps) assert.equal(clone.passOf(one)?.commit, verified);
+    });
+
+    test('keeps the logs of a failure when the step runs again', async () => {
+      const { root, shell, run } = await makeCheckout();
+      const steps = [step('a', 'tee "$STEP_DIR/node" <state; grep -q good state')];
+      shell('printf bad >state');
       assert.deepEqual(await run(steps), ['FAILED', 'a']);
+      shell('printf good >state');
+      assert.deepEqual(await run(steps), ['passed', 'a']);
+      const logs = globSync(join(root, '.cache/logs/a/*/*')).sort();
+      assert.equal(logs.map((log) => readFileSync(log, 'utf8')).join(), 'bad,bad,good,good');
+    });
+
+    test('runs six clusters at a time on four processors', async () => {
+      const { run } = await makeCheckout();
+      const awaitAll = `timeout 60 sh -c 'until [ $(wc -l <ran) = 6 ]; do sleep 0.1; done'`;
+      const steps = [...'abcdef'].map((name) => step(name, awaitAll, { lane: 'clusters' }));
+      assert.match((await run(steps, { processors: 4 }))[0], /^(passed,?){6}$/);
     });
 
     test('runs the steps of each lane, with the set-ups that they need, and no variable that narrows a suite', async () => {

@@ -1,8 +1,11 @@
-// The commit that is verified, and the records in .cache/verified of the steps that have passed for it.
+// The commit that is verified, and the record of the steps that have passed for it.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+
+/** The last pass of each step. No step depends on this file, so the commit that adds a pass has that pass too. */
+export const RECORD = 'test/release/passed.json';
 
 export class Commit {
   /** The mode and the hash of each file, by its path. */
@@ -13,6 +16,7 @@ export class Commit {
     this.root = root;
     this.id = this.#git('rev-parse', 'HEAD')[0].trim();
     this.#files = new Map(this.#git('ls-tree', '-rz', this.id).map((line) => line.split('\t').reverse()));
+    this.#files.delete(RECORD);
   }
 
   get paths() {
@@ -24,32 +28,28 @@ export class Commit {
     return [
       ...this.#git('diff', '--name-only', '--no-renames', '-z', this.id),
       ...this.#git('ls-files', '--others', '--exclude-standard', '-z'),
-    ].find(step.dependsOn);
+    ].find((path) => path !== RECORD && step.dependsOn(path));
   }
 
-  /** Where the step keeps its log and what it has measured. */
-  directoryOf(step) {
-    return this.#directoryOf(step, (path) => step.dependsOn(path) && !step.marks?.includes(path));
-  }
-
-  /** It is named after the step's command and these files, so each commit that has the same ones finds it. */
-  #directoryOf(step, counts) {
-    const inputs = [step.command, [...this.#files].filter(([path]) => counts(path))];
-    const hash = createHash('sha256').update(JSON.stringify(inputs)).digest('hex');
-    return join(this.root, '.cache/verified', step.name, hash.slice(0, 16));
-  }
-
-  /** `{ commit, seconds }`; undefined unless the step has passed. */
+  /** `{ commit, seconds }`; undefined unless the step has passed with the same command and files. */
   passOf(step) {
-    const file = join(this.#directoryOf(step, step.dependsOn), 'passed');
-    return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+    const pass = this.#readPasses()[step.name];
+    return pass?.inputs === this.#hashInputs(step) ? pass : undefined;
   }
 
   recordPass(step, seconds) {
-    const directory = this.#directoryOf(step, step.dependsOn);
-    mkdirSync(directory, { recursive: true });
-    writeFileSync(join(directory, 'passed.new'), JSON.stringify({ commit: this.id, seconds }));
-    renameSync(join(directory, 'passed.new'), join(directory, 'passed'));
+    const pass = { inputs: this.#hashInputs(step), commit: this.id, seconds };
+    const passes = { ...this.#readPasses(), [step.name]: pass };
+    writeFileSync(join(this.root, RECORD), `${JSON.stringify(passes, null, 2)}\n`);
+  }
+
+  #readPasses() {
+    return JSON.parse(readFileSync(join(this.root, RECORD), 'utf8'));
+  }
+
+  #hashInputs(step) {
+    const inputs = [step.command, [...this.#files].filter(([path]) => step.dependsOn(path))];
+    return createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 16);
   }
 
   #git(...args) {

@@ -1,12 +1,13 @@
 // `.ci/run --release`: verifies the commit that is checked out. CONTRIBUTING.md says how a release is made.
 import { join } from 'node:path';
-import { Commit } from './commit.ts';
+import { Commit, RECORD } from './commit.ts';
 import { outcomeSoFar, runSteps } from './run-steps.ts';
 import { SETUPS, stepsOf } from './steps.ts';
 
 const USAGE = `Usage: .ci/run --release [--list] [STEP]...
 
 Runs each step that has not passed with the files of this commit, and exits with 0 if all have passed then. Needs root.
+Writes the passes into ${RECORD}, which you commit, and the logs into .cache/logs.
 
   STEP    only this one, such as ctdb/handover, or this group, such as ctdb
   --list  only prints the table of the steps`;

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join, relative } from 'node:path';
 
 // Many variables make a suite run less, or with another binary. So only these get through, for finding programs and packages.
@@ -12,8 +13,9 @@ const NOT_RUN = /^ *﹣ .*|^ℹ (todo [1-9]\d*|tests 0)$/m;
 
 const WHEN_IDLE = [join(import.meta.dirname, 'when-idle.sh')];
 
-/** Resolves to the outcome, when no process of the command is left. Its output goes to `log` in `directory`. */
-async function execute(words, root, directory, signal) {
+/** Resolves to the outcome, when no process of the command is left. Each run has a new directory for its logs. */
+async function execute(name, words, root, signal) {
+  const directory = join(root, '.cache/logs', name, new Date().toISOString());
   mkdirSync(directory, { recursive: true });
   const log = join(directory, 'log');
   const output = openSync(log, 'w');
@@ -46,7 +48,7 @@ export function outcomeSoFar(commit, step) {
 }
 
 /** Resolves to the outcome of each step, by its name. After `signal` nothing starts, and what runs is ended. */
-export async function runSteps({ commit, steps, setups, signal, say }) {
+export async function runSteps({ commit, steps, setups, signal, say, processors = availableParallelism() }) {
   const outcomes = new Map(steps.map((step) => [step.name, outcomeSoFar(commit, step)]));
   const pending = new Set(steps.filter(({ name }) => outcomes.get(name).result !== 'passed'));
   const refuse = (step, note) => {
@@ -63,8 +65,7 @@ export async function runSteps({ commit, steps, setups, signal, say }) {
     const needy = [...pending].filter((step) => step.needs.includes(name) && isAsCommitted(step));
     if (needy.length === 0 || signal.aborted) continue;
     say(`set-up ${name}: ${command}`);
-    const directory = join(commit.root, '.cache/verified/set-up', name);
-    const { result, note } = await execute(['bash', '-c', command], commit.root, directory, signal);
+    const { result, note } = await execute(`set-up/${name}`, ['bash', '-c', command], commit.root, signal);
     if (result === 'FAILED') for (const step of needy) refuse(step, `its set-up failed: ${note}`);
   }
 
@@ -75,23 +76,23 @@ export async function runSteps({ commit, steps, setups, signal, say }) {
         if (signal.aborted || !isAsCommitted(step)) continue;
         say(`${step.name}: ${step.command}`);
         const words = [...wrap, 'bash', '-c', step.command];
-        const outcome = await execute(words, commit.root, commit.directoryOf(step), signal);
+        const outcome = await execute(step.name, words, commit.root, signal);
         outcomes.set(step.name, outcome);
         if (outcome.result === 'passed' && isAsCommitted(step)) commit.recordPass(step, outcome.seconds);
         const { result, note = '' } = outcomes.get(step.name);
         say(`${step.name}: ${result} after ${outcome.seconds} s ${note}`.trim());
       }
     };
-    return Promise.all(Array.from({ length: jobs }, work));
+    return Promise.all(Array.from({ length: Math.max(1, Math.floor(jobs)) }, work));
   };
   const runTimed = async () => {
     await runLane('alone', 1);
-    // Faults and clusters mostly wait, three clusters at a time; a step of the faults has three itself.
-    await runLane('faults', 1);
-    await runLane('clusters', 3);
+    // Faults and clusters mostly wait, so two processors carry three clusters. A step of the faults has three itself.
+    await runLane('faults', processors / 2);
+    await runLane('clusters', processors * 1.5);
     // Each of these keeps a processor busy, and has helpers that must answer in time.
-    await runLane('installing', 2);
+    await runLane('installing', processors);
   };
-  await Promise.all([runLane('computing', 1, WHEN_IDLE), runTimed()]);
+  await Promise.all([runLane('computing', processors / 2, WHEN_IDLE), runTimed()]);
   return outcomes;
 }

@@ -7,6 +7,7 @@ export const SETUPS = {
   binary: 'rm -f dist/ctdb_etcd_lock && test/setup.sh --prometheus',
   ctdb: 'test/ctdb/setup.sh bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}',
   ceph: 'test/ctdb/setup.sh bookworm-ceph',
+  gluster: 'test/ctdb/setup.sh bookworm-gluster',
   systemd: 'test/systemd/setup.sh',
   deb: 'rm -f dist/ctdb-etcd-lock* && npm run package -- --no-build --deb',
   packages: 'test/package/setup.sh',
@@ -38,8 +39,7 @@ const LONGEST = ['test/systemd/life.test.ts', 'test/systemd/upgrade.test.ts'];
 /**
  * The steps for a commit with these files. Each has
  * - `lane`: what may run beside it, see `runSteps`
- * - `command`: for bash. `$STEP_DIR` is a directory that it finds again for as long as its files stay the same
- * - `marks`: files that only judge what the step has measured. A change of them voids its result, but keeps `$STEP_DIR`
+ * - `command`: for bash. `$STEP_DIR` is a new directory for its logs
  * - `needs`: names in `SETUPS`
  * - `entries`: the programs or tests that it starts. test/unit/release/steps.test.ts follows their imports
  * - `dependsOn(path)`: whether a change of that file voids its result
@@ -47,31 +47,28 @@ const LONGEST = ['test/systemd/life.test.ts', 'test/systemd/upgrade.test.ts'];
 export function stepsOf(paths) {
   const steps = [];
   const matching = (pattern) => paths.filter((path) => pattern.test(path));
-  const add = (name, command, { lane, marks, needs = [], entries = [], uses = Object.keys(PARTS) }) => {
+  const add = (name, command, { lane, needs = [], entries = [], uses = Object.keys(PARTS) }) => {
     const dependsOn = (path) => {
       const part = Object.keys(PARTS).find((one) => PARTS[one].test(path));
       return part === undefined || uses.includes(part) || entries.includes(path);
     };
-    steps.push({ name, command, lane, marks, needs: [...needs], entries, dependsOn });
+    steps.push({ name, command, lane, needs, entries, dependsOn });
   };
-  const addEach = (suite, command, traits) => {
+  const addEach = (suite, command, traits, traitsByName = {}) => {
     const files = matching(new RegExp(`^test/${suite}/[^/]*\\.test\\.ts$`));
-    for (const file of files.sort((a, b) => LONGEST.includes(b) - LONGEST.includes(a)))
-      add(`${suite}/${basename(file, '.test.ts')}`, `${command} ${file}`, { ...traits, entries: [file] });
+    for (const file of files.sort((a, b) => LONGEST.includes(b) - LONGEST.includes(a))) {
+      const name = basename(file, '.test.ts');
+      add(`${suite}/${name}`, `${command} ${file}`, { ...traits, ...traitsByName[name], entries: [file] });
+    }
   };
 
   for (const lane of ['real-time', 'parallel'])
     add(`tests/${lane}`, `LANE=${lane} npm run test:all`, { lane: 'alone', needs: ['binary'] });
-  // Trials count for one binary, and each commit builds another, because it names its commit. So the step keeps its first.
-  const withKeptBinary =
-    'export CTDB_HELPER=$STEP_DIR/binary; [ -e "$CTDB_HELPER" ] || cp dist/ctdb_etcd_lock "$CTDB_HELPER"';
-  // Three clusters saturate two cores, which lengthens only our pauses: a lock file needs no processor.
-  const compare = 'npm run compare:ctdb -- --jobs 2 --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"';
-  add('compare', `${withKeptBinary}; ${compare}`, {
+  // More clusters than processors would lengthen only our pauses: a lock file needs no processor.
+  const compare = '--jobs "$(nproc)" --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"';
+  add('compare', `npm run compare:ctdb -- ${compare}`, {
     lane: 'alone',
     needs: ['binary', 'ctdb'],
-    // New trials would hide the rare fault for which a row was marked.
-    marks: ['test/ctdb/compare/exceptions.ts'],
     entries: ['test/ctdb/compare.ts'],
     uses: ['compare', 'ctdb'],
   });
@@ -114,17 +111,15 @@ export function stepsOf(paths) {
     needs: ['binary', 'systemd', 'deb'],
     uses: ['systemd', 'ctdb', 'package', 'docs'],
   });
-  addEach('ctdb', 'CTDB_LOGS=$STEP_DIR npm run test:ctdb --', {
-    lane: 'clusters',
-    needs: ['binary', 'ctdb'],
-    uses: ['ctdb'],
-  });
-  for (const step of steps) {
-    if (step.name === 'ctdb/fence-ceph') step.needs.push('ceph');
-    // These put a limit on the time of work for the processor, which other clusters lengthen.
-    if (['ctdb/killed-in-recovery', 'systemd/failover', 'systemd/migration'].includes(step.name))
-      step.lane = 'alone';
-  }
+  addEach(
+    'ctdb',
+    'CTDB_LOGS=$STEP_DIR npm run test:ctdb --',
+    { lane: 'clusters', needs: ['binary', 'ctdb'], uses: ['ctdb'] },
+    {
+      'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
+      gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
+    },
+  );
 
   add('packages', 'npm run test:package -- --no-build', {
     lane: 'installing',
