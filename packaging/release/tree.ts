@@ -21,8 +21,8 @@ import { CONFIG, HELPER, NAME, PACKAGING, ROOT, type Provenance } from './projec
 import { sampleConfig } from './sample-config.ts';
 import { billOfMaterials, components, licenceTexts } from './third-party.ts';
 
-/** What an administrator opens, laid out as in the checkout, so that links lead somewhere. */
-const DOCUMENTS = globSync(['README.md', 'docs/*.md', 'docs/reference/*.md'], { cwd: ROOT });
+/** The manual, laid out as in the checkout, so that links lead somewhere. */
+const DOCUMENTS = globSync(['README.md', 'docs/**/*.{md,svg}'], { cwd: ROOT });
 
 /** A document as the package has it: a link to a file that stays in the checkout becomes plain text. */
 function documentText(document: string): string {

@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict';
-import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  existsSync,
+  globSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { sampleConfig } from '../../packaging/release/sample-config.ts';
@@ -65,6 +74,21 @@ describe('the packages', () => {
       const ids = billed.map(({ SPDXID }) => SPDXID);
       assert.equal(new Set(ids).size, ids.length);
       assert.ok(ids.every((id) => /^SPDXRef-[A-Za-z0-9.-]+$/.test(id)));
+    }
+  });
+
+  test('carry the manual with its rare cases, and no link there leads nowhere', () => {
+    for (const [format, root] of trees) {
+      const targets = globSync(join(root, DOC, '**/*.md')).flatMap((page) =>
+        [...readFileSync(page, 'utf8').matchAll(/\]\(([^)#:]+)[#)]/g)].map(([, to]) =>
+          join(dirname(page), to),
+        ),
+      );
+      assert.ok(targets.includes(join(root, DOC, 'docs/design/rare-cases.md')), format);
+      assert.deepEqual(
+        targets.filter((target) => !existsSync(target)),
+        [],
+      );
     }
   });
 
