@@ -240,7 +240,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     assert.deepEqual([found?.verdict, found?.remedy], ['warning', `run chmod go-w ${file}`]);
   });
 
-  test('a full database is a problem, and the recipe of docs/when-it-fails.md mends it', async () => {
+  test('a full database is a problem, and the recipe of docs/reference/etcd.md mends it', async () => {
     const node = await CheckedNode.make(ON(cluster));
     await fillDatabase(cluster);
     // With --cluster, etcdctl would wait for the dead one.

@@ -20,7 +20,7 @@ const run = async (remedy, hand) => {
   return typed;
 };
 
-/** As when-it-fails.md says. A member that lags can check a token before it has learnt of it (etcd-io/etcd#18437). */
+/** As reference/etcd.md says. A member that lags can check a token before it has learnt of it (etcd-io/etcd#18437). */
 const runAndRepeatDefrag = (remedy, hand) =>
   run(remedy, hand).catch((error) => {
     if (!/Failed to defragment .*invalid auth token/.test(error.message)) throw error;
