@@ -31,6 +31,23 @@ run_file() {
   return "$status"
 }
 
+# The roots that these files of tests name, oldest first: each has the keys for the next release. Clients run in bookworm's.
+roots_of() {
+  local release names
+  for release in bullseye bookworm trixie forky; do
+    case $release in
+      bookworm) echo bookworm && continue ;;
+      bullseye) names=bullseye ;;
+      *) names="$release|forky|CTDB_RELEASES" ;;
+    esac
+    if grep -qE "$names" "$@"; then echo "$release"; fi
+    # A stage has smbd, and the short scenes are all on bookworm.
+    if [ "${CTDB_TESTS-}" != short ] && grep -qzE "/stage\.ts.*$release" "$@"; then echo "$release-smbd"; fi
+  done
+  if [ "${CTDB_TESTS-}" != short ] && [[ $* == *fence-ceph* ]]; then echo bookworm-ceph; fi
+  if [[ $* == *gluster.test* ]]; then echo bookworm-gluster; fi
+}
+
 what=${1:?test, compare, soak or cost}
 shift
 
@@ -46,9 +63,7 @@ case $what in
     done
     # The longest files come first, so that none of them is left to run alone at the end.
     if [ $# -eq 0 ]; then set -- test/ctdb/{behaviour,releases,lock-string,etcd,*}.test.ts; fi
-    roots=(bullseye bookworm trixie forky)
-    if [ "${CTDB_TESTS-}" != short ]; then roots=(bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}); fi
-    if [ "${CTDB_TESTS-}" != short ] && [[ $* == *fence-ceph* ]]; then roots+=(bookworm-ceph); fi
+    mapfile -t roots < <(roots_of "$@")
     test/ctdb/setup.sh ${CTDB_SETUP_ARGS-} "${roots[@]}"
     export -f apart run_file
     printf '%s\n' "$@" | awk '!seen[$0]++' | xargs -d '\n' -n 1 -P "$jobs" bash -c 'run_file "$1"' bash

@@ -23,7 +23,10 @@ releases=("${@:-bookworm}")
 test/setup.sh "${setup_options[@]}"
 
 exec 8>"$cache/ctdb.lock"
-flock 8
+# A run that has its roots does not wait for one that makes others.
+for release in "${releases[@]}"; do
+  if [ ! -e "$cache/ctdb/$release/.complete" ]; then flock 8; fi
+done
 . test/setup/apt.sh
 install_debian_packages iptables util-linux vmtouch
 
