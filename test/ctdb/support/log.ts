@@ -1,8 +1,14 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs';
+import { RULE } from '../../../src/fence/rule.ts';
 import { waitFor } from '../../support/wait.ts';
 
-/** The fence's line when it stops a node. */
-export const FENCED = /^Fencing this node.*\[(fence-[a-z-]+)\]$/;
+// `fence-inactive` only follows a stop or a ban by somebody else.
+const CAUSES = RULE.map(([verdict]) => verdict).filter((verdict) => /^fence-(?!inactive)/.test(verdict));
+
+/** The fence's line when it stops a node, with the identifier of the cause. */
+export const FENCED = new RegExp(`\\[(${CAUSES.join('|')})\\]$`);
+/** CTDB has waited for its leader timeout: nobody called the election, or its first round had no winner. */
+export const LEADER_TIMEOUT = /^Leader broadcast timeout/;
 /** ctdbd has acted on a ban. */
 export const BANNED = /^Banning this node/;
 /** ctdbd has acted on a ban or on `ctdb stop`. */

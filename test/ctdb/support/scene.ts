@@ -5,7 +5,7 @@ import { claimsOf, overlaps } from './claims.ts';
 const TELLING = new RegExp(
   [
     '^(Leader broadcast timeout|Start election|(Took|Unable to take) cluster lock|Cluster lock helper terminated',
-    'Lock lost|Fencing|dead count reached|Recovery has (started|finished)|.* databases recovered|Takeover run|Banning node)',
+    '.*\\[(lost|fence)-|dead count reached|Recovery has (started|finished)|.* databases recovered|Takeover run|Banning node)',
   ].join('|'),
 );
 
