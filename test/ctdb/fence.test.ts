@@ -18,6 +18,12 @@ const fenceStateOf = (node) =>
     return { kind: 'exited', code: status, ...output };
   });
 
+/** Resolves 3 s after so many bans in a row, each as long as the node's first, would have expired. */
+async function outlastBans(trial, node, count) {
+  const { atMs, text } = await trial.awaitLine(BANNED, [node]);
+  await delay(Math.max(0, atMs + (count * Number(/\d+/.exec(text)) + 3) * 1_000 - Date.now()));
+}
+
 stage('no acknowledged write is lost', {}, (scene) => {
   scene('a follower loses the nodes', async (trial, play) => {
     await play(followerIsCutOff(trial, 'nodes'));
@@ -81,9 +87,7 @@ stage('no acknowledged write is lost', {}, (scene) => {
     };
     const lasts = async () => {
       await trial.untilTakenOver([other]);
-      const { atMs, text } = await trial.awaitLine(BANNED, [other]);
-      // Until that ban has expired, unless it is renewed.
-      await delay(Math.max(0, atMs + (Number(/\d+/.exec(text)) + 3) * 1_000 - Date.now()));
+      await outlastBans(trial, other, 1);
     };
     await play({ lost: [other], fault, lasts });
   });
@@ -107,6 +111,7 @@ stage('no acknowledged write is lost', {}, (scene) => {
     const lasts = async () => {
       await trial.untilTakenOver([leader]);
       // The fence renews its ban while the cause lasts.
+      await outlastBans(trial, leader, 3);
       assert.deepEqual([await fenceStateOf(leader), await fenceStateOf(other)], ['banned', 'serving']);
     };
     await play({ ...leaderIsCutOff(trial), lasts });

@@ -180,6 +180,12 @@ ${isOld || plan.leaderTimeoutS === undefined ? '' : `  leader timeout = ${plan.l
     return addresses.filter((address) => listed.includes(` ${address}/`));
   }
 
+  /** The pids of the processes that have a TCP connection with another machine. */
+  async pidsConnectedTo({ address }) {
+    const listed = await this.#inNetwork('ss', '--numeric', '--tcp', '--processes', 'dst', address);
+    return [...listed.matchAll(/pid=(\d+)/g)].map(([, pid]) => Number(pid));
+  }
+
   #inNetwork(...command) {
     return runChecked('nsenter', ['--target', String(this.#initPid), '--net', ...command]);
   }

@@ -12,7 +12,7 @@ import { Witnesses } from './witnesses.ts';
 // CTDB's defaults give a node up within 30 s; an election, a lease and a recovery that is put off come on top.
 const TAKEOVER_MS = 90_000;
 
-// How long a witness is watched after its rival has got the file. It bounds the number of records that can be lost.
+// How long a witness whose smbd lives on is watched after its rival has got the file. It bounds the number of lost records.
 const OVERLAP_MS = 15_000;
 
 // The fence's ban, CTDB's next attempt to connect, an election, two recoveries and a monitor event. Far less than CTDB's own ban.
@@ -116,7 +116,7 @@ export class Trial {
       rival === undefined ||
       !nodes.includes(witness.node) ||
       (rival.records.length >= 10 &&
-        (witness.endedMs !== undefined || Date.now() - rival.grantedMs > OVERLAP_MS));
+        (this.witnesses.hasEnded(witness) || Date.now() - rival.grantedMs > OVERLAP_MS));
     return this.witnesses.until('the rivals write the files of the lost nodes', isOver, TAKEOVER_MS);
   }
 

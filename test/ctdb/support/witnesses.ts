@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { spawnTied } from '../../support/processes.ts';
+import { isRunning, spawnTied } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
 import { sendSignal } from './node.ts';
 
@@ -27,6 +27,8 @@ export class Witnesses {
   #programs = [];
   #gates = { rivals: [], resting: [] };
   #complaint = '';
+  /** For each node, the pids of the smbd processes that served its witnesses and rivals before the fault. */
+  #sessions = new Map();
 
   constructor(ctdb, plans) {
     this.#ctdb = ctdb;
@@ -80,6 +82,7 @@ export class Witnesses {
       ({ witness, rival }) =>
         witness.records.length >= RECORDS_AHEAD && (rival === undefined || rival.isConnected),
     );
+    for (const node of this.#ctdb.nodes) this.#sessions.set(node, await node.pidsConnectedTo(witnessMachine));
     if (early === undefined) return;
     early.end();
     await this.until('the early rivals have asked', ({ rests, rival }) => !rests || rival.wasRefused);
@@ -111,6 +114,12 @@ export class Witnesses {
 
   wakeWitnesses() {
     this.#gates.resting?.end();
+  }
+
+  /** Whether a witness can write no more. One whose public address has gone does not hear that its smbd has exited. */
+  hasEnded({ node, endedMs }) {
+    const pids = this.#sessions.get(node);
+    return endedMs !== undefined || (pids.length > 0 && !pids.some(isRunning));
   }
 
   /** Resolves when `isTrue` holds for each pair. */
