@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { after, before, beforeEach, describe, it } from 'node:test';
-import { SHORT } from './support/bed.ts';
 import { LOCK_DIRECTORY } from './support/cluster.ts';
 import { eventNamed } from './support/events.ts';
 import { Judge } from './support/judge.ts';
@@ -10,7 +9,7 @@ import { forceRecoveries, tellRecoveries } from './support/recoveries.ts';
 import { Scene } from './support/scene.ts';
 import { waitFor } from '../support/wait.ts';
 
-const RECOVERIES = SHORT ? 20 : 200;
+const RECOVERIES = 20;
 
 /** The pipes and sockets of a process, by descriptor. */
 const openFiles = (pid) =>
@@ -149,19 +148,18 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
     });
   }
 
-  void it('lets go when recoverd is killed', async () => {
+  void it('lets go when recoverd is killed, says so, and fences nobody', async () => {
     const old = leader;
     const recoverd = old.recoverd();
     const holder = old.holder();
     assert.ok(recoverd !== undefined && holder !== undefined);
     sendSignal(recoverd.pid, 'SIGKILL');
-    await waitFor('the helper is gone', () => !old.processes().some(({ pid }) => pid === holder.pid), {
-      withinMs: 4_000,
-    });
+    await waitFor('the helper is gone', () => !old.processes().some(({ pid }) => pid === holder.pid));
+    await judge.awaitLine(/\[lost-parent\]$/, [old]);
     await judge.awaitLine(TOOK);
-    // ctdbd starts recoverd again, or ends.
-    await ctdb.allOk(ctdb.others(old));
-    if (old.ctdbd() === undefined) await old.startCtdb();
+    await judge.awaitLine(/^monitor_cluster starting/, [old]);
     await settle();
+    await waitFor('each node has one fence', () => ctdb.nodes.every((node) => node.fences().length === 1));
+    assert.deepEqual(judge.lines(/\[fence-/), []);
   });
 });

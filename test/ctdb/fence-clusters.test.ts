@@ -14,7 +14,9 @@ for (const [version, release] of [
   ['4.25', 'forky'],
 ])
   stage(`on CTDB ${version}`, { release }, (scene) => {
-    scene.long('a follower loses the nodes', (trial, play) => play(followerIsCutOff(trial, 'nodes')));
+    // fence-stop.test.ts cuts a follower off on the other releases.
+    if (release === 'forky')
+      scene.long('a follower loses the nodes', (trial, play) => play(followerIsCutOff(trial, 'nodes')));
     scene.long('the leader loses the nodes and etcd', (trial, play) => play(leaderIsCutOff(trial)));
   });
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../support/wait.ts';
 import { GIVEN_UP } from './support/log.ts';
-import { followerIsCutOff, stunned } from './support/scripts.ts';
+import { followerIsCutOff, stopsOf, stunned } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
 import { seconds } from './support/trial.ts';
 
@@ -77,6 +77,7 @@ stage('with the fast profile', {}, (scene) => {
       await waitFor('the node has the new address', hasOurs, { withinMs: 60_000, everyMs: 250 });
       await other.ip('address', 'add', `${foreign}/24`, 'dev', 'eth0');
       await play(ctdbdHangs(trial, other));
+      assert.deepEqual(stopsOf(trial), [[other.pnn, 'fence-ctdbd']]);
       assert.deepEqual(await other.addressesAmong([foreign]), [foreign]);
     },
   );

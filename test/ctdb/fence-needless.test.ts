@@ -124,13 +124,6 @@ void describe('no healthy node is fenced', () => {
     'helper is upgraded',
   ])
     long(`when: ${name}`, () => scene.play(eventNamed(name), 0));
-
-  long('when the recovery daemon of the leader dies, which leaves a line', async () => {
-    sendSignal(scene.leader.recoverd().pid, 'SIGKILL');
-    await judge.awaitLine(/\[lost-parent\]$/, [scene.leader]);
-    await judge.awaitLine(/^Took cluster lock/);
-    await judge.awaitLine(/^monitor_cluster starting/, [scene.leader]);
-  });
 });
 
 long(

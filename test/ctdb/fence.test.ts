@@ -42,12 +42,6 @@ stage('no acknowledged write is lost', {}, (scene) => {
     }),
   );
 
-  scene.long("a follower's ctdbd hangs", async (trial, play) => {
-    const { other } = trial;
-    await play({ lost: [other], fault: () => trial.hang(other.ctdbd()) });
-    assert.deepEqual(stopsOf(trial), [[other.pnn, 'fence-ctdbd']]);
-  });
-
   scene.long("the leader's ctdbd hangs, and wakes", async (trial, play) => {
     const { leader } = trial;
     await play({ lost: [leader], fault: () => trial.hang(leader.ctdbd()) });

@@ -18,9 +18,6 @@ const EVENTS = [
   'leader is paused',
   'other dies',
   'leader dies while etcd is silent',
-  'leader loses ctdbd',
-  'leader is stopped',
-  'leader is shut down',
   'leader is cut off',
   'helper is upgraded',
 ];

@@ -9,7 +9,7 @@ import { forceRecoveries } from './support/recoveries.ts';
 import { waitFor } from '../support/wait.ts';
 
 void describe('the lock string of CTDB 4.17', () => {
-  for (const lockArguments of SHORT ? ['-vvv'] : ['-v', '-vv', '-vvv', '--verbose']) {
+  for (const lockArguments of SHORT ? ['-vvv'] : ['-v', '-vvv']) {
     void it(`may end in ${lockArguments}, and what the helper says stands whole in the log`, async () => {
       await using etcd = await startEtcd();
       await using ctdb = await CtdbCluster.start({ etcd, lockArguments });

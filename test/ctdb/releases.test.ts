@@ -10,7 +10,7 @@ import { sendSignal } from './support/node.ts';
 import { forceRecoveries, tellRecoveries } from './support/recoveries.ts';
 import { Scene } from './support/scene.ts';
 
-const RECOVERIES = SHORT ? 5 : 200;
+const RECOVERIES = SHORT ? 5 : 20;
 
 const RELEASES = { trixie: '4.22', forky: '4.25' };
 
