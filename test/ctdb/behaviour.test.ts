@@ -25,7 +25,7 @@ const openFiles = (pid) =>
 const TOOK = /^Took cluster lock/;
 
 const CUT_OFF = [
-  /cannot reach node \d \(\S+\), node \d \(\S+\).*\[fence-no-etcd\]/,
+  /\[fence-no-etcd\]/,
   /High RECLOCK latency/,
   /Unable to take cluster lock - (timeout|unknown error)/,
 ];
@@ -101,32 +101,29 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
     assert.equal(keyAfter?.createRevision, key?.createRevision);
   });
 
-  for (const { name, seconds, limitS, except = [] } of [
-    { name: 'leader is stopped', seconds: 8, limitS: 7.5 },
-    { name: 'leader is banned', seconds: 8, limitS: 7.5, except: [/Banning/] },
-    { name: 'leader may not lead', seconds: 8, limitS: 8 },
-    { name: 'leader is shut down', seconds: 8, limitS: 7.5 },
-    { name: 'leader loses ctdbd', seconds: 8, limitS: 7 },
-    // 9 s for the lease, 0.5 s until etcd notices its end, 5 s from CTDB's last try to its next, and 1.5 s for that try: an
-    // attempt on a member whose disk is busy.
-    { name: 'leader dies', seconds: 16, limitS: 16 },
+  // `timeouts` is how often CTDB may wait for its leader timeout of 5 s.
+  for (const { name, seconds, timeouts, except = [] } of [
+    { name: 'leader is stopped', seconds: 8, timeouts: 1 },
+    { name: 'leader is banned', seconds: 8, timeouts: 1, except: [/Banning/] },
+    { name: 'leader may not lead', seconds: 8, timeouts: 1 },
+    { name: 'leader is shut down', seconds: 8, timeouts: 1 },
+    { name: 'leader loses ctdbd', seconds: 8, timeouts: 1 },
+    // The lease lasts 9 s, and etcd needs 0.5 s to notice its end.
+    { name: 'leader dies', seconds: 16, timeouts: 3 },
     // The others miss it after 29 s. The node fences itself before that.
-    { name: 'leader is cut off', seconds: 45, limitS: 45, except: CUT_OFF },
+    { name: 'leader is cut off', seconds: 45, timeouts: 8, except: CUT_OFF },
     // The fence ends the holder, and stops the node.
-    {
-      name: 'leader has ctdbd frozen',
-      seconds: 40,
-      limitS: 45,
-      except: [...CUT_OFF, /\[fence-ctdbd\]/],
-    },
-    // Without another round of CTDB, which is 5 s.
-    { name: 'helper gets SIGKILL', seconds: 0, limitS: 4.5 },
-    { name: 'helper gets SIGTERM', seconds: 0, limitS: 4.5 },
+    { name: 'leader has ctdbd frozen', seconds: 40, timeouts: 8, except: [...CUT_OFF, /\[fence-ctdbd\]/] },
+    { name: 'helper gets SIGKILL', seconds: 0, timeouts: 0 },
+    { name: 'helper gets SIGTERM', seconds: 0, timeouts: 0 },
   ]) {
-    void it(`has one leader at a time, a new one within ${limitS} s: ${name}`, async () => {
+    void it(`has one leader at a time, a new one after at most ${timeouts} of its timeouts: ${name}`, async (test) => {
       const old = leader;
       const { leaderS } = await scene.play(eventNamed(name), seconds);
-      assert.ok(leaderS < limitS, `${leaderS} s`);
+      const waited = await judge.leaderTimeouts();
+      test.diagnostic(`a leader after ${leaderS?.toFixed(1)} s and ${waited} timeouts`);
+      assert.ok(waited <= timeouts);
+      if (name === 'leader dies') assert.ok(waited > 0, 'the lease outlasts a timeout, so the log shows one');
       assert.deepEqual(scene.doubleClaims(), []);
       await settle(...except);
       // A ctdbd that wakes can cause a second election, which any node may win.

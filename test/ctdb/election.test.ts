@@ -10,7 +10,6 @@ import { stage, WITHOUT_SMBD } from './support/stage.ts';
 import { seconds } from './support/trial.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
-const READABLE_MS = 6_000;
 
 const restart = (trial, node) =>
   trial.defer(async () => {
@@ -81,7 +80,7 @@ for (const [version, release] of [
           if (way === 'stopped') await leader.ctdb('setlmasterrole', 'on');
           await trial.end();
           assert.deepEqual(new Set(statuses), new Set([0]));
-          assert.ok(afterMs <= READABLE_MS || process.env['CTDB_LOCK'] === 'fcntl');
+          if (process.env['CTDB_LOCK'] !== 'fcntl') assert.equal(await judge.leaderTimeouts(), 0);
         },
       );
   });

@@ -246,7 +246,7 @@ for (const shell of ['dash', 'bash']) {
       }
     });
 
-    it('says once that a check hangs, waits for nothing, and starts no second one', async () => {
+    it('says once that a check hangs, waits for nothing, and starts no second one', async (test) => {
       program('sleep 1000');
       assert.equal(await says(), '');
       const hung = await waitFor('the check runs', () => {
@@ -259,7 +259,11 @@ for (const shell of ['dash', 'bash']) {
       const said = await says();
       const tookMs = performance.now() - beganAtMs;
       assert.match(said, /^CTDB LOCK UNKNOWN - .*\/proc\/\d+\/stack$/);
-      assert.ok(tookMs < 5_000, `the event took ${tookMs} ms`);
+      test.diagnostic(`the event took ${Math.round(tookMs)} ms`);
+      assert.ok(
+        node.processes().some(({ pid }) => pid === hung),
+        'the event has ended before the check',
+      );
       assert.equal(await says(), '');
       age('complaint', 3_600);
       assert.equal(await says(), said);

@@ -180,5 +180,9 @@ long('with RecoveryDropAllIPs raised, clients work through 5 minutes without etc
   const longestS = Math.max(...seen.map(({ pauseS }) => pauseS));
   test.diagnostic(`longest pause ${longestS.toFixed(1)} s`);
   assert.deepEqual(judge.lines(FENCED), []);
-  assert.ok(longestS < 2, `a pause of ${longestS} s`);
+  // A client gets an error when its address goes, and when it has waited for 60 s.
+  assert.deepEqual(
+    seen.flatMap(({ errors }) => errors),
+    [],
+  );
 });

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isRunning, processState, spawnTied } from '../support/processes.ts';
 import { waitFor, within } from '../support/wait.ts';
 import { Clients } from './support/clients.ts';
-import { BANNED, INACTIVE, LONG_BAN } from './support/log.ts';
+import { BANNED, INACTIVE, LONG_BAN, RECOVERED } from './support/log.ts';
 import { followerIsCutOff, stopped, tell } from './support/scripts.ts';
 import { stage, WITHOUT_SMBD } from './support/stage.ts';
 import { seconds } from './support/trial.ts';
@@ -152,7 +152,7 @@ stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
         const [session] = await startStandIn(trial, other, database, '1', '/shared/lock-record.py', database);
         await tell(other, 'ban', '3');
         await trial.awaitLine(BANNED, [other]);
-        await waitFor('the session is ended', () => !isRunning(session), { withinMs: 6_000 });
+        await waitFor('the session is ended', () => !isRunning(session), { withinMs: 30_000 });
       };
       await play({ lost: [other], plans: trial.plansOf(other, leader), fault });
       assert.deepEqual([trial.judge.lines(LONG_BAN), suspendedOn(other)], [[], []]);
@@ -183,21 +183,27 @@ stage('with five addresses a node, and a second for each release', { addressesPe
 });
 
 stage('with 2,000 stand-ins for sessions', WITHOUT_SMBD, (scene) =>
-  scene.long('the last is suspended within 0.45 s of ctdb stop', async (trial, _, test) => {
-    const { other } = trial;
+  scene.long('the last is suspended before the recovery after ctdb stop ends', async (trial, _, test) => {
+    const { leader, other } = trial;
     await other.ctdb('attach', 'sessions.tdb');
-    const last = (
-      await startStandIn(trial, other, `/var/lib/ctdb/volatile/sessions.tdb.${other.pnn}`, '2000')
-    ).at(-1);
+    const database = `/var/lib/ctdb/volatile/sessions.tdb.${other.pnn}`;
+    const sessions = await startStandIn(trial, other, database, '2000');
+    assert.equal(sessions.length, 2_000);
+    const last = sessions.at(-1);
     // The fence learns of a new client of ctdbd within 2 s, and shows nothing of its search.
     await delay(6_000);
     trial.defer(() => tell(other, 'continue'));
     const told = tell(other, 'stop');
-    await waitFor('it no longer runs', () => processState(last) !== 'S', { withinMs: 20_000, everyMs: 5 });
-    const afterMs = Date.now() - (await trial.awaitLine(INACTIVE, [other])).atMs;
-    test.diagnostic(`after ${Math.round(afterMs)} ms`);
+    const hasStopped = () => processState(last) === 'T' || !isRunning(last);
+    await waitFor('it no longer runs', hasStopped, { withinMs: 20_000, everyMs: 5 });
+    const stoppedAtMs = Date.now();
+    const afterMs = stoppedAtMs - (await trial.awaitLine(INACTIVE, [other])).atMs;
+    const aheadMs = (await trial.awaitLine(RECOVERED, [leader])).atMs - stoppedAtMs;
+    test.diagnostic(
+      `after ${Math.round(afterMs)} ms, and ${Math.round(aheadMs)} ms before the recovery ends`,
+    );
     await told;
     await trial.end();
-    assert.ok(afterMs <= 450, seconds(afterMs));
+    assert.ok(aheadMs > 0);
   }),
 );

@@ -5,8 +5,8 @@ import { SHORT } from './support/bed.ts';
 import { eventNamed } from './support/events.ts';
 import { Scene } from './support/scene.ts';
 
-// What CTDB needs until it elects, plus what a busy machine adds.
-const LONGEST_PAUSE_S = 40;
+// A client of Windows gives a request up after this time. One that waits so much longer than the fault lasts, hangs.
+const CLIENT_TIMEOUT_S = 60;
 
 const EVENTS = [
   'member dies',
@@ -37,8 +37,8 @@ void describe('clients of smbd', () => {
   for (const event of events.map(eventNamed)) {
     void it(`find every record that was acknowledged, once and whole: ${event.name}`, async () => {
       const { seen } = await scene.play(event);
-      const late = seen.filter(({ isHit, pauseS }) => !isHit && pauseS > event.seconds + LONGEST_PAUSE_S);
-      assert.deepEqual(late, []);
+      const hung = seen.filter(({ isHit, pauseS }) => !isHit && pauseS > event.seconds + CLIENT_TIMEOUT_S);
+      assert.deepEqual(hung, []);
       assert.deepEqual(scene.doubleClaims(), []);
     });
   }

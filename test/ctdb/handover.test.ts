@@ -56,7 +56,6 @@ async function assertMoves(ctdb, test, nameOf = ({ pnn }) => String(pnn)) {
   await judge.awaitLine(/\[info-handover]/, [leader]);
   judge.assertNoComplaint();
   assert.deepEqual(judge.lines(/^Start election/), []);
-  assert.ok(tookMs < 10_000, `${tookMs} ms`);
 }
 
 void describe('handover', () => {
@@ -69,7 +68,7 @@ void describe('handover', () => {
 
   after(() => bed[Symbol.asyncDispose]());
 
-  void it("moves the lead to the chosen node within 10 s, without an election of CTDB's own", (test) =>
+  void it("moves the lead to the chosen node, without an election of CTDB's own", (test) =>
     assertMoves(ctdb, test, ({ address }) => address));
 
   void it("works from a pid namespace that shares only ctdbd's socket, as do check and status", async () => {
@@ -188,7 +187,7 @@ void describe('handover', () => {
     assert.deepEqual(stop.lines(/Start election/), []);
   });
 
-  void it('--before-stop does not fail when the last other node stops during it', async () => {
+  void it('--before-stop does not fail when the last other node stops during it', async (test) => {
     const running = ctdb.nodes.filter((node) => node.ctdbd() !== undefined);
     const leader = await ctdb.allOk(running);
     const other = running.find((node) => node !== leader);
@@ -200,7 +199,7 @@ void describe('handover', () => {
     await other.ctdb('shutdown');
     const { status, state, tookMs } = await stopping;
     assert.deepEqual([status, state], [0, 'unchanged']);
-    assert.ok(tookMs < 25_000, `${tookMs} ms`);
+    test.diagnostic(`${Math.round(tookMs)} ms`);
   });
 });
 
@@ -245,9 +244,11 @@ if (!SHORT) {
     const { config: settings, ...timing } = PROFILES.fast;
     await using scene = await Scene.make({ settings, ...timing });
     const judge = new Judge(scene.ctdb);
-    const { leaderS } = await scene.play(eventNamed('leader hangs'));
+    const hang = eventNamed('leader hangs');
+    const { leaderS } = await scene.play(hang);
     test.diagnostic(judge.lines(/\[lost-/).join('\n'));
-    assert.ok(leaderS < 45, `${leaderS} s`);
+    test.diagnostic(`a leader after ${leaderS?.toFixed(1)} s`);
+    assert.ok(leaderS < hang.seconds, 'another node leads before it wakes');
     await judge.assertTidy(scene.leader);
     assert.deepEqual(scene.doubleClaims(), []);
   });

@@ -1,5 +1,5 @@
 // Six helpers start at once here. Where other clusters leave them no processor, they miss CTDB's round whatever they do.
-// So .ci/run and the steps of a release run this file alone.
+// So the steps of a release run this file alone.
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { SHORT } from './support/bed.ts';
@@ -22,9 +22,8 @@ void it('has a leader without another round of CTDB when the helper is killed in
     sendSignal(holder.pid, 'SIGKILL');
     const seconds = ((await judge.awaitLine(/^Took cluster lock/)).atMs - fromMs) / 1000;
     await recovery;
-    const told = `a leader after ${seconds.toFixed(1)} s`;
-    assert.ok(seconds < 4.5, `${told}\n${judge.lines(/lock/).join('\n')}`);
-    test.diagnostic(told);
+    test.diagnostic(`a leader after ${seconds.toFixed(1)} s`);
+    assert.equal(await judge.leaderTimeouts(), 0, judge.lines(/lock|timeout/).join('\n'));
     leader = await ctdb.allOk();
     await judge.assertTidy(leader);
     judge.assertNoComplaint(

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
 import { ADDED_RELEASES, DEFAULT_RELEASE, etcdVersion } from '../support/etcd-programs.ts';
 import { waitFor } from '../support/wait.ts';
 import { SHORT, startEtcd } from './support/bed.ts';
 import { CtdbCluster, LOCK_DIRECTORY } from './support/cluster.ts';
 import { eventNamed } from './support/events.ts';
-import { Judge } from './support/judge.ts';
-import { sendSignal } from './support/node.ts';
+import { CTDB_COMPLAINTS, Judge } from './support/judge.ts';
+import { BANNED, LEADER_TIMEOUT } from './support/log.ts';
+import { CTDB_RELEASES, sendSignal } from './support/node.ts';
 import { forceRecoveries, tellRecoveries } from './support/recoveries.ts';
 import { Scene } from './support/scene.ts';
 
@@ -19,6 +21,17 @@ const PAIRS = [
   { release: 'trixie', etcd: DEFAULT_RELEASE },
   ...[DEFAULT_RELEASE, ...ADDED_RELEASES].map((etcd) => ({ release: 'forky', etcd })),
 ];
+
+for (const release of CTDB_RELEASES)
+  void it(`the ctdbd of ${release} has each line whose absence the tests assert`, () => {
+    const program = new URL(`../../.cache/ctdb/${release}/usr/sbin/ctdbd`, import.meta.url);
+    const texts = readFileSync(program, 'latin1').split('\0');
+    const patterns = [...CTDB_COMPLAINTS, BANNED, LEADER_TIMEOUT, /^Start election/, /^Freeze db/];
+    assert.deepEqual(
+      patterns.filter((pattern) => !texts.some((text) => pattern.test(text))),
+      [],
+    );
+  });
 
 void it('CTDB 4.13 elects one leader by the lock, and one again when its helper is killed', async () => {
   await using etcd = await startEtcd();
@@ -48,14 +61,17 @@ for (const { release, etcd } of PAIRS) {
     judge.assertNoComplaint();
     assert.deepEqual(judge.lines(/Start election|cluster lock/i), []);
 
-    for (const [event, limitS] of [
-      ['leader is stopped', 7.5],
-      ['helper gets SIGKILL', 4.5],
-      ['leader dies', 16],
+    for (const [event, fewest, most] of [
+      ['leader is stopped', 0, 1],
+      ['helper gets SIGKILL', 0, 0],
+      // Its lease outlasts CTDB's first leader timeout.
+      ['leader dies', 1, 3],
     ]) {
       judge = new Judge(ctdb);
       const { leaderS } = await scene.play(eventNamed(event));
-      assert.ok(leaderS < limitS, `${event}: leader after ${leaderS} s`);
+      const waited = await judge.leaderTimeouts();
+      test.diagnostic(`${event}: a leader after ${leaderS?.toFixed(1)} s and ${waited} timeouts`);
+      assert.ok(fewest <= waited && waited <= most, event);
       await judge.assertTidy(await ctdb.allOk());
       judge.assertNoComplaint();
     }

@@ -64,7 +64,7 @@ void describe('a cold start with the default profile', () => {
         `lock after ${Math.round(took.atMs - fromMs) / 1_000} s, first file after ${(Date.now() - fromMs) / 1_000} s`,
       );
       assert.equal(
-        nodes.some(({ log }) => log.grep(WAITS).length > 0),
+        nodes.some(({ log }) => log.grep(/\[take-alone\]$/).length > 0),
         count === 1,
       );
     });

@@ -1,19 +1,23 @@
 import assert from 'node:assert/strict';
 import { waitFor } from '../../support/wait.ts';
 import { LOCK_DIRECTORY } from './cluster.ts';
+import { LEADER_TIMEOUT } from './log.ts';
 
 /** What CTDB logs when a lock misbehaves; it gives up at 5 s, and a busy machine alone takes more than the 1 s that it likes. */
-const COMPLAINTS = [
-  /High RECLOCK latency (?![0-3]\.)/,
+export const CTDB_COMPLAINTS = [
+  /High RECLOCK latency (?![0-4]\.)/,
   /Unexpected error when testing recovery lock/,
   /Time out getting recovery lock/,
   /able to take recovery lock/,
   /Took recovery lock from daemon/,
-  /Unable to take cluster lock - (timeout|unknown error)/,
+  /Unable to take cluster lock - timeout/,
+  /Unable to take cluster lock - unknown error/,
   /Banning node/,
   /banning credits/,
-  /\[fence-(?!inactive)/, // that one only follows a stop or a ban
 ];
+
+// `fence-inactive` only follows a stop or a ban.
+const COMPLAINTS = [...CTDB_COMPLAINTS, /\[fence-(?!inactive)/];
 
 /** Looks at what happens in a cluster from its making on. */
 export class Judge {
@@ -47,6 +51,19 @@ export class Judge {
     return nodes.flatMap((node) =>
       node.log.grep(pattern, this.since(node)).map(({ text }) => `node ${node.pnn}: ${text}`),
     );
+  }
+
+  /**
+   * Resolves to how often CTDB waited for its leader timeout before it started the first helper that took the lock. The time
+   * that this helper needed does not count, because it depends on the machine.
+   */
+  async leaderTimeouts() {
+    const took = await this.awaitLine(/^Took cluster lock/);
+    const upTo = (pattern, node, last) =>
+      node.log.grep(pattern, this.since(node)).filter(({ atMs }) => atMs <= last.atMs);
+    const attempt = upTo(/^Attempting to take cluster lock/, took.node, took).at(-1);
+    assert.ok(attempt !== undefined, `node ${took.node.pnn} has logged no attempt to take the lock`);
+    return Math.max(...this.#cluster.nodes.map((node) => upTo(LEADER_TIMEOUT, node, attempt).length));
   }
 
   /** CTDB found nothing wrong with its lock, and banned nobody; `except` names complaints that are expected. */
@@ -87,7 +104,7 @@ export class Judge {
         return false;
       }
     };
-    // A recovery or a takeover may just be going on; it ends.
+    // A recovery or a takeover may just be going on. The wait is shorter than a lease, which would tidy up by itself.
     let seen;
     await waitFor(
       'etcd and the nodes are tidy',
