@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { copyFile, cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { removeTemporaryDirectory, temporaryDirectory } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -212,15 +213,18 @@ export class CtdbCluster {
       this.#stranger,
     ];
     await Promise.all(machines.map((machine) => machine?.powerOff()));
-    if (process.env['CTDB_LOGS']) await this.keepLogs(process.env['CTDB_LOGS']);
+    if (process.env['CTDB_LOGS']) await this.keepLogs();
     removeTemporaryDirectory(this.#directory);
   }
 
-  /** Copies CTDB's logs into a directory, and resolves to a pattern of their names. */
-  async keepLogs(directory) {
-    const nameOf = (pnn) => join(directory, `${basename(this.#directory)}-node${pnn}.log`);
-    for (const { pnn, log } of this.nodes.concat(this.#stranger ?? []))
-      if (existsSync(log.file)) await cp(log.file, nameOf(pnn));
+  /** Copies the logs of CTDB and etcd into a directory, and resolves to a pattern of their names. */
+  async keepLogs(directory = process.env['CTDB_LOGS'] ?? join(tmpdir(), 'ctdb-scenes')) {
+    const nameOf = (part) => join(directory, `${basename(this.#directory)}-${part}.log`);
+    const logs = [
+      ...this.nodes.concat(this.#stranger ?? []).map(({ pnn, log }) => [`node${pnn}`, log.file]),
+      ...(this.etcd?.members ?? []).map(({ logFile }, index) => [`etcd${index}`, logFile]),
+    ];
+    for (const [part, file] of logs) if (existsSync(file)) await cp(file, nameOf(part));
     return nameOf('*');
   }
 

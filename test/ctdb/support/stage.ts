@@ -4,7 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { Bed, optionsOf, SHORT } from './bed.ts';
@@ -56,7 +55,7 @@ export function stage(title, options, declare) {
         };
         await body(trial, play, test);
       } catch (error) {
-        const kept = await bed.ctdb.keepLogs(process.env['CTDB_LOGS'] ?? join(tmpdir(), 'ctdb-scenes'));
+        const kept = await bed.ctdb.keepLogs();
         test.diagnostic(`the logs are ${kept}, up to ${new Date().toISOString()}`);
         // The next scene must not fail because of this one.
         if (!isFit) await dispose();
