@@ -1,30 +1,33 @@
 // `npm run compare:ctdb`: runs each fault with our lock and with a lock file, and fails where clients are worse off with ours,
 // unless the manual states that price. compare/ has the rows, one trial, the judgment, its exceptions, and the tables.
-import { createHash } from 'node:crypto';
-import { appendFileSync, copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { cpus, loadavg, tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeTemporaryDirectory, runChecked, temporaryDirectory } from '../support/processes.ts';
-import { EXCEPTIONS, KNOWN_FAILURES } from './compare/exceptions.ts';
+import { EXCEPTIONS } from './compare/exceptions.ts';
 import { judge } from './compare/judgment.ts';
 import { makeBed, measure } from './compare/measure.ts';
+import { hashOf, hashOfBed, resultsIn } from './compare/results.ts';
 import { ROWS } from './compare/rows.ts';
-import { cellOf, tablesOf } from './compare/table.ts';
+import { cellOf, mediansOf, tablesOf } from './compare/table.ts';
 import { CTDB_RELEASES, OUR_BINARY } from './support/node.ts';
 import { writeBlock } from './support/pauses-table.ts';
+
+const LOCK_FILE_RESULTS = '.cache/ctdb/lock-file-trials.jsonl';
 
 const USAGE = `Usage: [CTDB_HELPER=BINARY] npm run compare:ctdb -- [OPTION]...
   --only REGEX       the rows with such a name, for example 'default leader stall 14'
   --list             prints the names
-  --jobs N           so many clusters side by side; 3. Rows with a ratio run first, on one
+  --lock ours|fcntl  runs only the trials with our lock, or with the lock file
+  --jobs N           so many clusters side by side; 3
   --release NAME     of Debian, for its CTDB: ${CTDB_RELEASES.join(', ')}
-  --results FILE     gets each result as it comes; dist/compare.jsonl. A run with the same binary goes on from there
-  --again            first forgets this binary's results of the chosen rows
-  --reuse-lock-file  also takes the results with a lock file from the runs of other binaries
+  --results FILE     gets each result with our lock; dist/compare.jsonl. A run with the same binary goes on from there
+  --again            first forgets this binary's results of the chosen rows; with --lock fcntl, the lock file's
   --minutes N        begins no trial after this time; with 0, it only judges
   --logs DIR         where CTDB's logs are kept
-  --write            the tables into the manual, if no row fails`;
+  --write            the tables into the manual, if no row fails
+The results with a lock file are kept in ${LOCK_FILE_RESULTS}, and count while CTDB and the bed are the same.`;
 
 function refuse(why) {
   console.error(`${why}\n${USAGE}`);
@@ -39,7 +42,7 @@ const { values } = parseArgs({
     release: { type: 'string', default: CTDB_RELEASES[0] },
     results: { type: 'string', default: 'dist/compare.jsonl' },
     again: { type: 'boolean' },
-    'reuse-lock-file': { type: 'boolean' },
+    lock: { type: 'string' },
     minutes: { type: 'string', default: 'Infinity' },
     logs: { type: 'string', default: join(tmpdir(), 'ctdb-compare') },
     write: { type: 'boolean' },
@@ -56,36 +59,35 @@ if (rows.length === 0) refuse(`No row matches ${values.only}`);
 if (!/^[1-9]\d*$/.test(values.jobs)) refuse(`--jobs is "${values.jobs}", want a number from 1`);
 if (!(Number(values.minutes) >= 0)) refuse(`--minutes is "${values.minutes}", want a number`);
 if (!CTDB_RELEASES.includes(release)) refuse(`No release is called ${release}`);
+if (![undefined, 'ours', 'fcntl'].includes(values.lock))
+  refuse(`--lock is "${values.lock}", want ours or fcntl`);
 if (values.write && rows.length < ROWS.length) refuse('--write needs all rows');
 
 // A copy, so that a build in the meantime does not change what is measured under this hash.
 const directory = await temporaryDirectory('compare');
 const binary = join(directory, 'ctdb_etcd_lock');
 copyFileSync(OUR_BINARY, binary);
-const hash = createHash('sha256').update(readFileSync(binary)).digest('hex').slice(0, 16);
+const hash = hashOf(readFileSync(binary));
 const version = /\d+\.\d+\.\d+/.exec(await runChecked(binary, ['--version']))[0];
 
-/** The earlier results that count. A trial that could not be measured is tried again. */
-function readResults() {
-  mkdirSync(dirname(values.results), { recursive: true });
-  const lines = existsSync(values.results) ? readFileSync(values.results, 'utf8').split('\n') : [];
-  let all = lines.filter(Boolean).map((line) => JSON.parse(line));
-  const isChosen = (one) => one.release === release && rows.some(({ name }) => name === one.row);
-  if (values.again) {
-    all = all.filter((one) => !(isChosen(one) && one.hash === hash));
-    writeFileSync(values.results, all.map((one) => `${JSON.stringify(one)}\n`).join(''));
-  }
-  const counts = (one) => one.hash === hash || (values['reuse-lock-file'] && one.lock === 'fcntl');
-  return all.filter((one) => isChosen(one) && counts(one) && one.failure === undefined);
-}
+const packages = `--admindir=.cache/ctdb/${release}/var/lib/dpkg`;
+const ctdbVersion = await runChecked('dpkg-query', [packages, '--show', '--showformat=${Version}', 'ctdb']);
 
-const results = readResults();
+const stores = {
+  ours: resultsIn(values.results, hash),
+  fcntl: resultsIn(LOCK_FILE_RESULTS, hashOfBed(ctdbVersion)),
+};
+const isChosen = (one) => one.release === release && rows.some(({ name }) => name === one.row);
+if (values.again) stores[values.lock ?? 'ours'].forget(isChosen);
+const results = [...stores.ours.read(), ...stores.fcntl.read()].filter(isChosen);
+const locks = values.lock === undefined ? Object.keys(stores) : [values.lock];
+
 const startMs = Date.now();
 const say = (text) => console.log(`${Math.round((Date.now() - startMs) / 1_000)} s: ${text}`);
 
 function judged(row) {
   const own = results.filter((result) => result.row === row.name);
-  return { row, results: own, ...judge(row, own, EXCEPTIONS, KNOWN_FAILURES) };
+  return { row, results: own, ...judge(row, own, EXCEPTIONS) };
 }
 
 /** The trials under way, each with the promise of its end. Those of one `kind` can share a cluster. */
@@ -94,14 +96,16 @@ const running = new Map();
 /** A guess, in seconds, for sharing out the work. */
 const costOf = ({ row }) => 15 + (row.lengthS ?? (row.fault === 'power' ? row.limits.giveUpMs / 1_000 : 5));
 
-/** The longest trial that these rows owe on a cluster of this kind, or else of the kind that has the most work for each job. */
-function nextTask(chosen, kind) {
-  const owed = chosen.map(judged).flatMap(({ row, results: own, trials }) =>
-    row.locks.flatMap((lock) => {
-      const begun = [...own, ...[...running.keys()].filter((task) => task.row === row)];
-      const length = trials - begun.filter((one) => one.lock === lock).length;
-      return Array.from({ length }, () => ({ row, lock, kind: `${row.profile} ${lock}` }));
-    }),
+/** The longest trial that is wanted and owed on a cluster of this kind, or else of the kind that has the most work for each job. */
+function nextTask(isWanted, kind) {
+  const owed = rows.map(judged).flatMap(({ row, results: own, trials }) =>
+    row.locks
+      .filter((lock) => locks.includes(lock) && isWanted(row, lock))
+      .flatMap((lock) => {
+        const begun = [...own, ...[...running.keys()].filter((task) => task.row === row)];
+        const length = trials - begun.filter((one) => one.lock === lock).length;
+        return Array.from({ length }, () => ({ row, lock, kind: `${row.profile} ${lock}` }));
+      }),
   );
   const kinds = Map.groupBy(owed, (task) => task.kind);
   const workOf = (tasks) =>
@@ -112,17 +116,9 @@ function nextTask(chosen, kind) {
 }
 
 function record({ row, lock }, result) {
-  const entry = {
-    row: row.name,
-    lock,
-    release,
-    hash,
-    jobs: Number(values.jobs),
-    load: loadavg()[0],
-    ...result,
-  };
+  const entry = { row: row.name, lock, release, load: loadavg()[0], ...result };
   results.push(entry);
-  appendFileSync(values.results, `${JSON.stringify(entry)}\n`);
+  stores[lock].add(entry);
   say(
     `${row.name}, ${lock}: ${result.failure ?? `pause of ${result.pauseS.toFixed(1)} s; ${result.figures}`}`,
   );
@@ -132,7 +128,7 @@ function record({ row, lock }, result) {
     if (exception === undefined) say(`${row.name} ${next}: ${condition}: ${text}`);
 }
 
-async function work(chosen) {
+async function work(isWanted = () => true) {
   let bed, kind;
   const dispose = async () => {
     const old = bed;
@@ -154,7 +150,7 @@ async function work(chosen) {
     }
   };
   while (Date.now() - startMs < Number(values.minutes) * 60_000) {
-    const task = nextTask(chosen, kind);
+    const task = nextTask(isWanted, kind);
     if (task === undefined && running.size === 0) break;
     if (task !== undefined) {
       const ended = perform(task).then((result) => {
@@ -169,8 +165,8 @@ async function work(chosen) {
   await dispose();
 }
 // Our pause in these rows is work for the processor, and that with a lock file is a timer. So other clusters distort the ratio.
-await work(rows.filter(({ ratio }) => ratio !== undefined));
-await Promise.all(Array.from({ length: Number(values.jobs) }, () => work(rows)));
+await work((row, lock) => row.electsAtOnce && lock === 'ours');
+await Promise.all(Array.from({ length: Number(values.jobs) }, () => work()));
 removeTemporaryDirectory(directory);
 
 const all = rows.map(judged);
@@ -179,33 +175,24 @@ console.log(
 );
 for (const one of all) {
   const repeats = one.trials > 1 ? `, medians of ${one.trials} trials` : '';
-  console.log(`${one.verdict.padEnd(6)} ${one.row.name}: ${cellOf(one)}${repeats}`);
+  const [oursS, fileS] = mediansOf(one.results);
+  const ratio = one.row.electsAtOnce && oursS / fileS > 0 ? `, ratio ${(oursS / fileS).toFixed(2)}` : '';
+  console.log(`${one.verdict.padEnd(6)} ${one.row.name}: ${cellOf(one)}${ratio}${repeats}`);
   for (const { condition, text, exception } of one.findings)
     console.log(`         ${condition}${exception === undefined ? '' : ` (case ${exception})`}: ${text}`);
 }
 const count = (verdict) => all.filter((one) => one.verdict === verdict).length;
-console.log(
-  `${count('passed')} passed, ${count('known')} known failures, ${count('failed')} failed, ${count('open')} lack trials`,
-);
+console.log(`${count('passed')} passed, ${count('failed')} failed, ${count('open')} lack trials`);
 if (count('failed') > 0) console.log(`CTDB's logs are in ${values.logs}`);
-if (count('passed') + count('known') < all.length) process.exit(1);
+if (count('passed') < all.length) process.exit(1);
 
 if (values.write) {
-  const asked = [
-    `--admindir=.cache/ctdb/${release}/var/lib/dpkg`,
-    '--show',
-    '--showformat=${Version}',
-    'ctdb',
-  ];
-  const ctdbVersion = (await runChecked('dpkg-query', asked)).replace(/^\d+:|[+-].*/g, '');
-  const [loads, jobs] = ['load', 'jobs'].map((field) => results.map((result) => result[field]));
   writeBlock(
     'failover',
     `${tablesOf(all)}
 
-Measured with version ${version} by \`npm run compare:ctdb\`: smbd and CTDB ${ctdbVersion} on three nodes with two public addresses each,
-up to ${Math.max(...jobs)} clusters at a time on ${cpus().length} cores, at a load of ${Math.min(...loads).toFixed(1)} to ${Math.max(...loads).toFixed(1)}. A figure is one trial. Rows with a ratio, which run alone, and rows whose
-first pause was over 5 s longer than with the lock file, have the median of 3 to 7.
+Measured with version ${version} by \`npm run compare:ctdb\`: smbd and CTDB ${ctdbVersion.replace(/^\d+:|[+-].*/g, '')} on three nodes with two public addresses each,
+on one machine with ${cpus().length} cores. Most figures are single measurements.
 `,
   );
 }

@@ -10,74 +10,56 @@ const MOST_TRIALS = 7;
 
 const pausesOf = (results) => results.map(({ pauseS }) => pauseS);
 
-/** The longest of the trials' lists of that name. */
-const worstOf = (results, list) =>
-  results.reduce((worst, result) => (result[list].length > worst.length ? result[list] : worst), []);
+/** A condition that each entry of a trial's `list` breaks. */
+const never =
+  (list) =>
+  ({ [list]: entries }) =>
+    entries.length > 0 && { amount: entries.length, text: `${entries.length}, such as: ${entries[0]}` };
 
-/** A condition that a single trial breaks, with as many entries as it has in `list`. */
-const never = (list) => (ours) => {
-  const worst = worstOf(ours, list);
-  return worst.length > 0 && { amount: worst.length, text: `${worst.length}, such as: ${worst[0]}` };
-};
-
-/** Each gets the results with our lock and with the lock file, and returns `{ amount, text }` if it is broken. */
-const CONDITIONS = {
+/** Each gets one result with our lock and all with the lock file, and returns `{ amount, text }` if it is broken. */
+const TRIAL_CONDITIONS = {
   // The amount is for how many seconds two nodes served one file.
-  loss: (ours) => {
-    const losing = ours.filter(({ losses }) => losses.length > 0);
-    if (losing.length === 0) return false;
-    const amount = Math.max(...losing.map(({ overlapS }) => overlapS));
-    return {
-      amount,
-      text: `two nodes served for ${amount.toFixed(1)} s; ${worstOf(losing, 'losses').join('; ')}`,
-    };
-  },
+  loss: ({ losses, overlapS }) =>
+    losses.length > 0 && {
+      amount: overlapS,
+      text: `two nodes served for ${overlapS.toFixed(1)} s; ${losses.join('; ')}`,
+    },
   hang: never('hangs'),
   panic: never('panics'),
   stop: never('stops'),
   ban: never('longBans'),
   error: never('errors'),
   // A node that dies runs no event with either lock.
-  events: (ours, file) => {
-    const [missed, missedWithFile] = [ours, file].map((results) => worstOf(results, 'missedEvents'));
-    const amount = missed.length - missedWithFile.length;
-    return amount > 0 && { amount, text: `CTDB did not run ${missed.join(', ')}` };
+  events: ({ missedEvents }, file) => {
+    const amount = missedEvents.length - Math.max(0, ...file.map((result) => result.missedEvents.length));
+    return amount > 0 && { amount, text: `CTDB did not run ${missedEvents.join(', ')}` };
   },
 };
 
-/** The conditions on a pause with our lock and one with the lock file, which chance can break. */
-const PAUSE_CONDITIONS = {
-  pause: (oursS, fileS) =>
+/** What chance can break in one trial. Each gets `{ oursS, fileS, leaderTimeouts }`, the medians or the best of all trials. */
+const ROW_CONDITIONS = {
+  pause: ({ oursS, fileS }) =>
     oursS - fileS > LONGER_S && {
       amount: oursS - fileS,
       text: `${oursS.toFixed(1)} s, against ${fileS.toFixed(1)} s with a lock file`,
     },
-  ratio: (oursS, fileS, { ratio = Infinity }) =>
-    oursS / fileS > ratio && {
-      amount: oursS / fileS,
-      text: `${(oursS / fileS).toFixed(2)} of the pause with a lock file, want ${ratio} or less`,
-    },
+  election: ({ leaderTimeouts }, { electsAtOnce }) =>
+    electsAtOnce &&
+    leaderTimeouts !== 0 && { amount: leaderTimeouts, text: 'CTDB has waited for its leader timeout' },
 };
 
 /**
- * Returns the `findings` as `{ condition, text, exception?, isKnown? }`, how many `trials` the row needs with each lock, and the `verdict`:
- * `passed`, `failed`, `known` if only `knownFailures` excuse a finding, or `open` while trials are missing.
+ * Returns the `findings` as `{ condition, text, exception? }`, how many `trials` the row needs with each lock, and the `verdict`:
+ * `passed`, `failed`, or `open` while trials are missing.
  * @param results those of measure.ts so far, each with its `lock`. One that could not be measured has only a `failure`
  */
-export function judge(row, results, exceptions, knownFailures) {
+export function judge(row, results, exceptions) {
   const findingsOf = (conditions, ...args) =>
     Object.entries(conditions).flatMap(([condition, look]) => {
       const found = look(...args, row);
       if (!found) return [];
-      const covers = ({ says = () => true, ...one }) =>
-        one.condition === condition && one.fits(row) && found.amount <= one.most && says(found.text);
-      const excuse = exceptions.find(covers) ?? knownFailures.find(covers);
-      return {
-        condition,
-        text: found.text,
-        exception: excuse?.name,
-        isKnown: knownFailures.includes(excuse),
-      };
+      const covers = (one) => one.condition === condition && one.fits(row) && found.amount <= one.most;
+      return { condition, text: found.text, exception: exceptions.find(covers)?.name };
     });
   const fails = (findings) => findings.some(({ exception }) => exception === undefined);
 
@@ -89,22 +71,31 @@ export function judge(row, results, exceptions, knownFailures) {
   const { ours = [], fcntl: file = [] } = Object.groupBy(results, ({ lock }) => lock);
   const isCompared = row.locks.includes('fcntl');
   const pairs = isCompared ? Math.min(ours.length, file.length) : ours.length;
-  const fewest = row.ratio === undefined ? 1 : TRIALS_IF_OVER;
-  if (pairs === 0) return { verdict: 'open', findings: [], trials: fewest };
+  const fewest = row.electsAtOnce ? TRIALS_IF_OVER : 1;
+  const certain = ours
+    .flatMap((result) => findingsOf(TRIAL_CONDITIONS, result, file))
+    // Only a trial with the lock file shows which events are missed anyway.
+    .filter(({ condition }) => pairs > 0 || condition !== 'events');
+  if (pairs === 0) return { verdict: fails(certain) ? 'failed' : 'open', findings: certain, trials: fewest };
 
   const [oursS, fileS] = [pausesOf(ours), isCompared ? pausesOf(file) : [0]];
-  const certain = findingsOf(CONDITIONS, ours, file);
-  const ofMedians = findingsOf(PAUSE_CONDITIONS, median(oursS), median(fileS));
+  const timeouts = ours.map(({ leaderTimeouts }) => leaderTimeouts);
+  const medians = { oursS: median(oursS), fileS: median(fileS), leaderTimeouts: median(timeouts) };
+  const ofMedians = findingsOf(ROW_CONDITIONS, medians);
   const findings = [...certain, ...ofMedians];
   if (fails(certain)) return { verdict: 'failed', findings, trials: fewest };
 
   // An odd number, so that the median is a trial's.
   let trials = Math.max(fewest, pairs + 1 - (pairs % 2));
   if (fails(ofMedians) && trials === pairs) {
-    const failsAtBest = fails(findingsOf(PAUSE_CONDITIONS, Math.min(...oursS), Math.max(...fileS)));
+    const best = {
+      oursS: Math.min(...oursS),
+      fileS: Math.max(...fileS),
+      leaderTimeouts: Math.min(...timeouts),
+    };
+    const failsAtBest = fails(findingsOf(ROW_CONDITIONS, best));
     if (pairs < TRIALS_IF_OVER || (!failsAtBest && pairs < MOST_TRIALS)) trials += 2;
   }
   if (pairs < trials) return { verdict: 'open', findings, trials };
-  if (fails(findings)) return { verdict: 'failed', findings, trials };
-  return { verdict: findings.some(({ isKnown }) => isKnown) ? 'known' : 'passed', findings, trials };
+  return { verdict: fails(findings) ? 'failed' : 'passed', findings, trials };
 }

@@ -150,7 +150,7 @@ function damageOf(clients) {
  * could not be measured. The pause of a fault that ends by itself includes the node's return. That of another fault ends when the
  * other nodes serve all clients, because an administrator chooses the time of the return.
  */
-export async function measure(bed, { role, fault, lengthS, limits }) {
+export async function measure(bed, { role, fault, lengthS, limits, electsAtOnce }) {
   const { ctdb, clients } = bed;
   const trial = await Trial.begin(bed);
   const node = role === 'leader' ? trial.leader : trial.other;
@@ -194,6 +194,7 @@ export async function measure(bed, { role, fault, lengthS, limits }) {
   const areRivalsRefused = trial.judge.lines(BANNED, [trial.third]).length > 0;
   const result = {
     pauseS: Math.max(...seen.map(({ pauseS }) => pauseS)),
+    leaderTimeouts: electsAtOnce ? await trial.judge.leaderTimeouts() : undefined,
     losses: [...textsOf('records lost', 'granted twice'), ...damage],
     overlapS: windowMsOf(played, fault === 'stall' ? { wokeAtMs } : {}) / 1_000,
     hangs: [

@@ -12,8 +12,8 @@ const ROLES = { default: ['leader'], fast: ['leader', 'follower'] };
 /** Lengths, in seconds, at which a release was worse than a lock file. */
 const KNOWN_LENGTHS = { default: { cut: [14], stall: [14], hang: [24, 50] }, fast: {} };
 
-/** The holder calls the election after these faults of the leader, so clients wait at most this share of a lock file's pause. */
-const RATIOS = { default: { shutdown: 0.35, kill: 0.35 }, fast: {} };
+/** After these faults of the leader, CTDB must not wait for its leader timeout, as it does with a lock file. */
+const ELECTS_AT_ONCE = { default: ['shutdown', 'kill'], fast: [] };
 
 function limitsOfProfile(profile) {
   const { KeepaliveInterval, KeepaliveLimit } = PROFILES[profile].tunables;
@@ -36,12 +36,14 @@ function rowOf(profile, role, fault, more) {
   return { name, profile, role, fault, limits: limitsOfProfile(profile), locks: ['ours', 'fcntl'], ...more };
 }
 
-/** Each is `{ name, profile, role, fault, limits, locks, lengthS?, ratio? }`. */
+/** Each is `{ name, profile, role, fault, limits, locks, lengthS?, electsAtOnce? }`. */
 export const ROWS = [
   rowOf('default', 'leader', 'handover', { locks: ['ours'] }),
   ...Object.entries(ROLES).flatMap(([profile, roles]) =>
     roles.flatMap((role) => [
-      ...LASTING.map((fault) => rowOf(profile, role, fault, { ratio: RATIOS[profile][fault] })),
+      ...LASTING.map((fault) =>
+        rowOf(profile, role, fault, { electsAtOnce: ELECTS_AT_ONCE[profile].includes(fault) }),
+      ),
       ...SELF_ENDING.flatMap((fault) =>
         lengthsOf(limitsOfProfile(profile), KNOWN_LENGTHS[profile][fault]).map((lengthS) =>
           rowOf(profile, role, fault, { lengthS }),

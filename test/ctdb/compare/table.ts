@@ -21,20 +21,22 @@ const COLUMNS = {
 
 const columnOf = ({ row }) => `${row.profile} ${row.role}`;
 
-/** `2.1 (5.4)`: the median pause with our lock, and with the lock file. */
-export function cellOf({ row, results, findings }) {
-  const { ours = [], fcntl: file = [] } = Object.groupBy(
-    results.filter(({ failure }) => failure === undefined),
-    ({ lock }) => lock,
-  );
-  const [oursS, fileS] = [ours, file].map((trials) => median(trials.map(({ pauseS }) => pauseS)));
+const trialsOf = (results, wanted) =>
+  results.filter(({ lock, failure }) => lock === wanted && failure === undefined);
+
+/** The median pause with our lock, and with the lock file. NaN without a trial. */
+export const mediansOf = (results) =>
+  ['ours', 'fcntl'].map((lock) => median(trialsOf(results, lock).map(({ pauseS }) => pauseS)));
+
+/** The medians as `2.1 (5.4)`. */
+export function cellOf({ results, findings }) {
+  const [oursS, fileS] = mediansOf(results);
+  const file = trialsOf(results, 'fcntl');
   const figure = (pauseS) => (Number.isNaN(pauseS) ? '–' : pauseS.toFixed(pauseS < 10 ? 1 : 0));
   // The trial or the client's timeout ends such a pause, so its length says nothing of CTDB.
   const fileHangs = file.filter(({ hangs }) => hangs.length > 0).length > file.length / 2;
-  const ratio =
-    row.ratio === undefined || Number.isNaN(oursS / fileS) ? '' : `, ratio ${(oursS / fileS).toFixed(2)}`;
   const mark = findings.some(({ exception }) => exception !== undefined) ? ' †' : '';
-  return `${figure(oursS)} (${fileHangs ? 'hangs' : figure(fileS)})${ratio}${mark}`;
+  return `${figure(oursS)} (${fileHangs ? 'hangs' : figure(fileS)})${mark}`;
 }
 
 /** The faults that last, by node and profile. */
@@ -48,21 +50,25 @@ function lastingTable(judged) {
   return table(['fault', ...Object.values(COLUMNS)], lines);
 }
 
-/** The faults that end by themselves, by node, profile and length. */
+/** One length just before the fence's patience ends, and one after CTDB has given the node up. */
+const isShown = ({ row: { role, lengthS, limits } }) => {
+  const lengthMs = lengthS * 1_000;
+  return (
+    role === 'leader' &&
+    ((limits.releaseMs <= lengthMs && lengthMs < limits.patienceMs) || lengthMs >= limits.giveUpMs)
+  );
+};
+
+/** The faults that end by themselves, by profile and length. */
 function selfEndingTable(judged) {
   const faults = [...new Set(judged.map(({ row }) => row.fault))];
-  const lines = [...Map.groupBy(judged, columnOf)].flatMap(([column, ofColumn]) => {
-    const ofFaults = faults.map((fault) => ofColumn.filter(({ row }) => row.fault === fault));
-    // The faults of one line end in the same span of the fence's timeline.
-    return ofFaults[0].map((_, span) => {
-      const ofSpan = ofFaults.map((ofFault) => ofFault[span]);
-      const lengths = [...new Set(ofSpan.map(({ row }) => row.lengthS))];
-      const cellWithLength = (one) =>
-        one.row.lengthS === lengths[0] ? cellOf(one) : `for ${one.row.lengthS} s: ${cellOf(one)}`;
-      return [span === 0 ? COLUMNS[column] : '', `${lengths[0]} s`, ...ofSpan.map(cellWithLength)];
-    });
-  });
-  return table(['node', 'for', ...faults.map((fault) => TITLES[fault])], lines).replaceAll('|  |', '| |');
+  const groups = Map.groupBy(judged.filter(isShown), ({ row }) => `${row.profile} ${row.lengthS}`);
+  const lines = [...groups.values()].map((group) => [
+    group[0].row.profile,
+    `${Math.round(group[0].row.lengthS)} s`,
+    ...faults.map((fault) => cellOf(group.find(({ row }) => row.fault === fault))),
+  ]);
+  return table(['profile', 'for', ...faults.map((fault) => TITLES[fault])], lines);
 }
 
 /** @param judged `{ row, results, findings }` for all rows */
@@ -72,10 +78,7 @@ export function tablesOf(judged) {
 
 ${lastingTable(lasting)}
 
-Faults that end by themselves, with the node's return:
+Faults of the leader that end by themselves, before or after CTDB would give it up. The pause includes its return:
 
-${selfEndingTable(selfEnding)}
-
-*Hangs*: a client waited for 60 s, or for 30 s after the takeover. †: a case of [the price](../limits.md#the-price) or of
-[what remains](../limits.md#what-remains) occurred.`;
+${selfEndingTable(selfEnding)}`;
 }

@@ -1,9 +1,13 @@
 // How `npm run compare:ctdb` chooses its rows and judges them.
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { missedEvents } from '../../ctdb/compare/address-events.ts';
 import { judge } from '../../ctdb/compare/judgment.ts';
+import { resultsIn } from '../../ctdb/compare/results.ts';
 import { ROWS } from '../../ctdb/compare/rows.ts';
+import { tablesOf } from '../../ctdb/compare/table.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 
 const rowNamed = (wanted) => ROWS.find(({ name }) => name === wanted) ?? assert.fail(`no row ${wanted}`);
 
@@ -15,14 +19,15 @@ const resultsOf = (lock, trials) =>
     lock,
     pauseS: 10,
     overlapS: 0,
+    leaderTimeouts: 0,
     ...Object.fromEntries(LISTS.map((list) => [list, []])),
     ...(typeof trial === 'number' ? { pauseS: trial } : trial),
   }));
 
 /** The verdict and the broken conditions; for an open row, the number of trials that it needs. */
-function verdictOf(ours, file, { row = 'default leader stall 14', exceptions = [], known = [] } = {}) {
+function verdictOf(ours, file, { row = 'default leader stall 14', exceptions = [] } = {}) {
   const results = [...resultsOf('ours', ours), ...resultsOf('fcntl', file)];
-  const { verdict, findings, trials } = judge(rowNamed(row), results, exceptions, known);
+  const { verdict, findings, trials } = judge(rowNamed(row), results, exceptions);
   if (verdict === 'open') return `open ${trials}`;
   return [verdict, ...findings.map(({ condition, exception }) => exception ?? condition)].join(' ');
 }
@@ -72,11 +77,13 @@ void describe('the comparison with a lock file', () => {
     assert.equal(verdictOf([20, 20, 11, 20, 11, 20, 11], Array(7).fill(10)), 'failed pause');
   });
 
-  void it('wants 0.35 of the pause after a shutdown or a kill of the leader', () => {
+  void it('wants no leader timeout after a shutdown or a kill of the leader, whatever the ratio', () => {
+    const waited = { pauseS: 6, leaderTimeouts: 1 };
     for (const row of ['default leader shutdown', 'default leader kill']) {
       assert.equal(verdictOf([2], [6], { row }), 'open 3');
-      assert.equal(verdictOf([2, 2, 3], [6, 6, 6], { row }), 'passed');
-      assert.equal(verdictOf([2.2, 2.2, 3], [6, 6, 6], { row }), 'failed ratio');
+      assert.equal(verdictOf([7, 7, waited], [6, 6, 6], { row }), 'passed');
+      assert.equal(verdictOf([waited, 2, waited], [6, 6, 6], { row }), 'open 5');
+      assert.equal(verdictOf([waited, waited, waited], [6, 6, 6], { row }), 'failed election');
     }
   });
 
@@ -98,12 +105,14 @@ void describe('the comparison with a lock file', () => {
     void it(`fails on ${list} in a single trial with our lock, whatever the lock file does`, () => {
       const bad = { [list]: ['one'] };
       assert.equal(verdictOf([10, bad, 10], [bad, 10, 10]), `failed ${condition}`);
+      assert.equal(verdictOf([bad], []), `failed ${condition}`);
       assert.equal(verdictOf([10], [bad]), 'passed');
     });
 
   void it('fails on an event that only the lock file gets', () => {
     const missed = { missedEvents: ['releaseip A'] };
     assert.equal(verdictOf([missed], [10]), 'failed events');
+    assert.equal(verdictOf([missed], []), 'open 1');
     assert.equal(verdictOf([missed], [missed]), 'passed');
   });
 
@@ -118,14 +127,34 @@ void describe('the comparison with a lock file', () => {
     assert.equal(verdictOf([{ ...loss(1), panics: ['one'] }], [10], { exceptions }), 'failed window panic');
   });
 
-  void it('does not call a known failure a pass, and lets it excuse nothing else', () => {
-    const upTo = (most) => [{ name: 'noise', condition: 'panic', most, fits: () => true }];
-    const excuses = { exceptions: upTo(1), known: upTo(2) };
+  void it('judges and reports each trial of a row by itself', () => {
+    const exceptions = [{ name: 'noise', condition: 'panic', most: 2, fits: () => true }];
     const panics = (length) => ({ panics: Array(length).fill('one') });
-    assert.equal(verdictOf([panics(1)], [10], excuses), 'passed noise');
-    assert.equal(verdictOf([panics(2)], [10], excuses), 'known noise');
-    assert.equal(verdictOf([panics(3)], [10], excuses), 'failed panic');
-    assert.equal(verdictOf([{ ...panics(2), hangs: ['one'] }], [10], excuses), 'failed hang noise');
+    assert.equal(verdictOf([panics(2), 10, panics(1)], [10], { exceptions }), 'passed noise noise');
+    assert.equal(verdictOf([panics(2), 10, panics(3)], [10], { exceptions }), 'failed noise panic');
+  });
+
+  void it('reads back only measured results of the same hash, and forgets only the chosen', async () => {
+    const file = join(await temporaryDirectory('results'), 'results.jsonl');
+    const [old, present] = ['old', 'present'].map((hash) => resultsIn(file, hash));
+    for (const result of [{ row: 'A' }, { row: 'B' }, { row: 'C', failure: 'no cluster' }])
+      for (const store of [old, present]) store.add(result);
+    present.forget(({ row }) => row === 'A');
+    const rowsOf = (hash) =>
+      resultsIn(file, hash)
+        .read()
+        .map(({ row }) => row);
+    assert.deepEqual(['old', 'present', 'next'].map(rowsOf), [['A', 'B'], ['B'], []]);
+  });
+
+  void it("fills the manual's table with a short and a long fault for each profile", () => {
+    const results = [...resultsOf('ours', [2]), ...resultsOf('fcntl', [6])];
+    const text = tablesOf(ROWS.map((row) => ({ row, results, findings: [] })));
+    const lines = [...text.matchAll(/^\| (\w+) \| \d+ s( \| 2\.0 \(6\.0\)){3} \|$/gm)];
+    assert.deepEqual(
+      lines.map(([, profile]) => profile),
+      ['default', 'default', 'fast', 'fast'],
+    );
   });
 
   void it('misses an event for each address that came or went without one', () => {
