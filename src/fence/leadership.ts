@@ -30,7 +30,10 @@ export class Leadership {
   /** The node of the last broadcast, or a holder that etcd has shown since. */
   #lastLeader: number | undefined;
   #hasBroadcasts = false;
-  /** `sinceMs`: each reading since then has shown the holder on `pnn`. Before the first reading, when it was asked for. */
+  /**
+   * `view` is the last reading of the lock, and `pnn` the node of its holder. `sinceMs` is when the fence first saw the holder on
+   * that node. While there is no reading yet, `sinceMs` is when the fence began to read.
+   */
   #lock: { readonly view?: LockView; readonly pnn?: number | undefined; readonly sinceMs: number } = {
     sinceMs: 0,
   };

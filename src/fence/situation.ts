@@ -29,7 +29,10 @@ export interface Situation extends Lock {
   readonly countsAsFree: boolean;
   /** A lost node reaches a third node, and ranks above this one. */
   readonly isOutranked: boolean;
-  /** This node neither serves nor may lead, and a lost node lives. If that one yielded, no node might take the lock. */
+  /**
+   * This node is out of service and may not lead, and a lost node is alive. By coming back, this node could stop the lost one,
+   * which may be the only node that can take the lock.
+   */
   readonly blocksCandidate: boolean;
   readonly losesVote: boolean;
 }

@@ -205,11 +205,11 @@ void describe('the fence', { concurrency: 4 }, () => {
     const listing = mock.method(fs, 'readdirSync', () => assert.fail('too many open files'));
     syncBuiltinESMExports();
     sessions.suspend();
-    const isLeft = sessions.end(false);
+    const left = sessions.end(false);
     listing.mock.restore();
     syncBuiltinESMExports();
     await ctdbd.until('smbd is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
-    assert.deepEqual([isLeft, failures.length, sessions.end(false)], [true, 2, false]);
+    assert.deepEqual([left, failures.length, sessions.end(false)], ['unknown', 2, 'none']);
     await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
   });
 

@@ -61,7 +61,7 @@ export class ModelSessions {
     return world.cachesWrites && (this.#suspension.hasSessions || this.#drain !== undefined);
   }
 
-  /** By the fence. True while they drain. */
+  /** By the fence. */
   end(isForced) {
     const [world, node] = [this.#world, this.#node];
     const hasClients = this.areOpen || this.#suspension?.hasSessions;
@@ -81,7 +81,7 @@ export class ModelSessions {
       world.fail(`a session of node ${node.pnn} goes on with a request from before the node was left out`);
     this.resume();
     if (isForced) this.#drain = undefined;
-    return this.#drain !== undefined;
+    return this.#drain === undefined ? 'none' : 'caching';
   }
 
   /** Also by the guard of a fence that has died. */

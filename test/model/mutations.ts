@@ -85,7 +85,7 @@ export const MUTATIONS = [
   loop('notes are not passed on', 'note.for.includes(pnn) && !isDisconnected', 'false'),
   loop(
     'a fenced node says that it serves',
-    "(mayBan && this.#hasCause)) return 'inactive';",
+    "(mayBan && this.#ruleWantsBan)) return 'inactive';",
     "false) return 'inactive'; else if (isRecovered) return 'serving';",
   ),
   ban('a ban is not renewed', 'nowMs - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2', 'false'),
@@ -101,7 +101,7 @@ export const MUTATIONS = [
   phases(
     'a cause that has ended leaves the addresses to CTDB',
     '|| nowMs >= phase.removeAtMs',
-    '|| hasCause && nowMs >= phase.removeAtMs',
+    '|| ruleWantsBan && nowMs >= phase.removeAtMs',
   ),
   phases('the fence removes the addresses itself', 'nowMs >= phase.removeAtMs - STEP_MS / 2', 'true'),
   phases('the sessions are ended before their addresses are gone', 'return waits ?', 'return false ?'),

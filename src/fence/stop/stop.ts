@@ -40,10 +40,10 @@ export class Stop {
 
   /** Call it every `STEP_MS`. */
   step(step: Step): void {
-    const { hasCause, isCtdbdHung } = step;
+    const { ruleWantsBan, isCtdbdHung } = step;
     const state = this.#state;
-    if (!hasCause && this.phase !== 'suspended') return;
-    const isNewHang = hasCause && isCtdbdHung && state !== undefined && !this.#ban.isQueued;
+    if (!ruleWantsBan && this.phase !== 'suspended') return;
+    const isNewHang = ruleWantsBan && isCtdbdHung && state !== undefined && !this.#ban.isQueued;
     if (isNewHang) this.#ban.queue(state);
     // A hung ctdbd does not release the addresses on a device without a carrier either, which `hasAddress` does not see.
     const addresses = state?.publicAddresses ?? [];
@@ -52,12 +52,12 @@ export class Stop {
   }
 
   /** Call it with each state of ctdbd, at once. */
-  onState(state: DaemonState, hasCause: boolean): void {
+  onState(state: DaemonState, ruleWantsBan: boolean): void {
     this.#state = state;
-    const isNeeded = needsBan(this.#phase, state, hasCause);
+    const isNeeded = needsBan(this.#phase, state, ruleWantsBan);
     const isBanAhead = isNeeded || this.#ban.isQueued;
     this.#ban.onState(state, isNeeded);
-    this.#on({ kind: 'state', state, hasCause, isBanAhead });
+    this.#on({ kind: 'state', state, ruleWantsBan, isBanAhead });
   }
 
   deferRecovery(): void {
@@ -79,7 +79,7 @@ export class Stop {
     const addresses = this.#state?.publicAddresses ?? [];
     if (action === 'remove') machine.removeAddresses(addresses);
     else if (action === 'tickle') machine.tickleClients(addresses);
-    else if (action === 'suspend') this.#on({ kind: 'sessions', cachesWrites: machine.suspendSessions() });
-    else this.#on({ kind: 'sessions', cachesWrites: machine.endSessions(action === 'kill') });
+    else if (action === 'suspend') this.#on({ kind: 'suspended', cachesWrites: machine.suspendSessions() });
+    else this.#on({ kind: 'ended', left: machine.endSessions(action === 'kill') });
   }
 }

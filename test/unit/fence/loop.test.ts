@@ -73,7 +73,7 @@ function run({
         note('remove')();
         goneAtMs = nowMs;
       },
-      endSessions: note('kill'),
+      endSessions: () => (note('kill')(), 'none'),
       helpers: () => (stall('search for the holder'), helpers),
       endHelper: ignore,
       tcpSettings: () => ({ ...DEFAULT_TCP, ...tcp }),
