@@ -27,6 +27,11 @@ export class ModelNetwork {
     way.cutAtMs = undefined;
   }
 
+  /** Each backoff happens to end now. */
+  retransmit() {
+    for (const way of this.#ways.flat()) way.resumesAtMs = 0;
+  }
+
   /** A packet of a new connection would arrive. */
   isOpen(from, to) {
     return this.#ways[from][to].cutAtMs === undefined;

@@ -333,9 +333,9 @@ export class ModelNode {
 
   /** ctdbd reads its sockets. True if there was something. */
   receive() {
-    const { nowMs, size, network } = this.#world;
-    let isBusy = this.#local.length > 0;
-    while (this.#local.length > 0) this.#local.shift()();
+    const { nowMs, size, network, busyMs } = this.#world;
+    let isBusy = this.#local.length > 0 && nowMs >= this.sessions.suspendedAtMs + busyMs;
+    while (isBusy && this.#local.length > 0) this.#local.shift()();
     for (let pnn = 0; pnn < size; pnn += 1) {
       const packets = this.peers[pnn].isConnected ? network.receive(pnn, this.pnn, nowMs) : undefined;
       if (packets === undefined) continue;

@@ -35,6 +35,8 @@ export class Model {
   isListenerInit = false;
   /** For how long the fence has to search for a listener that it does not know. */
   searchMs = 0;
+  /** For how long ctdbd leaves the fence's requests unread when a stop begins. */
+  busyMs = 0;
   /** The number of a node with `lmaster capability = false`. */
   noLmaster;
   /** CTDB ignores the messages that only save time. */

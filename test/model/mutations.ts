@@ -88,6 +88,7 @@ export const MUTATIONS = [
     "(mayBan && this.#ruleWantsBan)) return 'inactive';",
     "false) return 'inactive'; else if (isRecovered) return 'serving';",
   ),
+  ban('a stop whose cause has ended gets no ban', " || this.#pending === 'owed'", ''),
   ban('a ban is not renewed', 'nowMs - this.#bannedAtMs >= RENEW_MS - STEP_MS / 2', 'false'),
   ban('a ban may expire before the databases are frozen', '(banS === BAN_S && !isFrozen)', 'false'),
   ban("an administrator's ban is replaced", 'banS > BAN_S', 'false'),

@@ -336,6 +336,19 @@ const DEPARTURES = {
     for (const { pnn } of others) network.heal(pnn, leader.pnn, model.nowMs);
     return others.map(({ pnn }) => pnn);
   },
+  'the other nodes answer again between the start of a stop and its ban': {
+    site: () => ({ busyMs: 375 }),
+    play: (model) => {
+      const node = model.random.pick(othersOf(model, leaderOf(model)));
+      node.reachesEtcd = false;
+      isolate(model, node);
+      model.run(model.deadMs, () => model.stopped.has(node.pnn));
+      model.heal();
+      model.network.retransmit();
+      if (!model.run(1_000, () => node.isInactive)) model.fail(`node ${node.pnn} stops without a ban`);
+      return [node.pnn];
+    },
+  },
   'a node loses another, then all, and its ctdbd hangs': (model, node) => {
     cutBoth(model, node, model.random.pick(othersOf(model, node)));
     model.run(model.random.between(0, model.deadMs));

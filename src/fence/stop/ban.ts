@@ -8,10 +8,17 @@ const DEFER_S = Math.ceil((ETCD_TIMEOUT_MS + RENEW_MS + 3 * STEP_MS) / 1_000);
 
 export type BanPort = Pick<Daemon, 'ban' | 'deferRecovery' | 'flush'>;
 
+/**
+ * A ban that the next state of ctdbd will not show yet.
+ * - `owed`: a stop has begun, and its ban waits for that state.
+ * - `queued`: the ban was sent to a hung ctdbd, which first answers an earlier request for its state.
+ */
+type Pending = 'none' | 'owed' | 'queued';
+
 export class Ban {
   readonly #daemon: BanPort;
   readonly #now: () => number;
-  #isQueued = false;
+  #pending: Pending = 'none';
   #bannedAtMs = -Infinity;
   #deferredAtMs = -Infinity;
 
@@ -20,19 +27,27 @@ export class Ban {
     this.#now = now;
   }
 
-  /** The ban was sent to a ctdbd that hangs. The state that it owes was asked for before that, and will not show the ban. */
-  get isQueued(): boolean {
-    return this.#isQueued;
+  get pending(): Pending {
+    return this.#pending;
+  }
+
+  /**
+   * Bans the node at the next state, also if the cause has ended by then. Without a ban CTDB would not release the addresses,
+   * and would put back those that the fence removes.
+   */
+  owe(): void {
+    if (this.#pending === 'none') this.#pending = 'owed';
   }
 
   /** Call it with each state of ctdbd, at once: a ban replaces any other, so it has to be based on the present one. */
   onState(state: DaemonState, isNeeded: boolean): void {
     const { pnn, banS, isFrozen } = state;
     const nowMs = this.#now();
-    this.#isQueued = false;
+    const isDue = isNeeded || this.#pending === 'owed';
+    this.#pending = 'none';
     // If a ban expires before the databases are frozen, CTDB bans the node for 300 s (samba, ctdb/server/ctdb_banning.c).
     // A stopped node is banned too, because `ctdb continue` can come at any moment.
-    const isWanted = (isNeeded && state.runState !== 'shutdown') || (banS === BAN_S && !isFrozen);
+    const isWanted = (isDue && state.runState !== 'shutdown') || (banS === BAN_S && !isFrozen);
     const isForeign = banS > BAN_S;
     // A recovery that began before the ban still thaws the node, and only a new ban freezes it again.
     const isThawed = banS === BAN_S && state.isRecovered;
@@ -48,7 +63,7 @@ export class Ban {
   queue(state: DaemonState): void {
     this.#bannedAtMs = -Infinity; // a running ban can expire during the hang
     this.onState(state, true);
-    this.#isQueued = true;
+    this.#pending = 'queued';
   }
 
   /**

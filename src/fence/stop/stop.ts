@@ -34,7 +34,8 @@ export class Stop {
     return this.phase !== 'serving';
   }
 
-  begin(releaseMs: number): void {
+  begin(releaseMs: number, ruleWantsBan: boolean): void {
+    if (ruleWantsBan) this.#ban.owe();
     this.#on({ kind: 'begin', releaseMs });
   }
 
@@ -43,7 +44,7 @@ export class Stop {
     const { ruleWantsBan, isCtdbdHung } = step;
     const state = this.#state;
     if (!ruleWantsBan && this.phase !== 'suspended') return;
-    const isNewHang = ruleWantsBan && isCtdbdHung && state !== undefined && !this.#ban.isQueued;
+    const isNewHang = ruleWantsBan && isCtdbdHung && state !== undefined && this.#ban.pending !== 'queued';
     if (isNewHang) this.#ban.queue(state);
     // A hung ctdbd does not release the addresses on a device without a carrier either, which `hasAddress` does not see.
     const addresses = state?.publicAddresses ?? [];
@@ -55,7 +56,7 @@ export class Stop {
   onState(state: DaemonState, ruleWantsBan: boolean): void {
     this.#state = state;
     const isNeeded = needsBan(this.#phase, state, ruleWantsBan);
-    const isBanAhead = isNeeded || this.#ban.isQueued;
+    const isBanAhead = isNeeded || this.#ban.pending !== 'none';
     this.#ban.onState(state, isNeeded);
     this.#on({ kind: 'state', state, ruleWantsBan, isBanAhead });
   }

@@ -207,6 +207,16 @@ test('the ban follows its cause at once, also if ctdbd owes another answer then'
   assert.deepEqual([timesOf('fence-reset'), timesOf('ban')[0]], [[1_250], 1_250]);
 });
 
+for (const releaseMs of [0, Infinity])
+  test(`a stop gets its ban although its cause ends before ctdbd answers, ${releaseMs ? 'with' : 'without'} addresses`, () => {
+    // A leader's broadcast ends the cause.
+    const stateAt = (atMs) =>
+      atMs >= 5_250 && atMs < 5_750 ? undefined : { nodes: without(atMs < 1_000 ? undefined : 2) };
+    const at = (atMs, fence) => atMs >= 5_500 && fence.onLeader(1);
+    const { timesOf } = run({ ms: 7_000, stateAt, at, releaseMs });
+    assert.deepEqual([timesOf('fence-no-etcd'), timesOf('ban')], [[5_250], [5_750]]);
+  });
+
 test('a stop is reported with its cause until a recovery has taken the node back', () => {
   const stateAt = (atMs) =>
     atMs === 0 || atMs >= 8_000 ? {} : atMs < 6_000 ? undefined : { ...INACTIVE, banS: 6 };
