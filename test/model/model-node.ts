@@ -18,9 +18,6 @@ const STARTUP_MS = 13_000;
 // From a ban until the first of the databases that a new session needs is frozen.
 const FREEZE_MS = 200;
 
-// CTDB is sure to get this long for the release of the addresses.
-const SURE_RELEASE_MS = 750;
-
 export class ModelNode {
   isAlive = true;
   isHung = false;
@@ -199,7 +196,7 @@ export class ModelNode {
     // Within a tick the fence comes first, so a ctdbd that is waking has not run yet.
     const wokeAtMs = nowMs - this.#workedAtMs > FREEZE_MS ? nowMs : this.#wokeAtMs;
     const couldRelease = this.isWorking && !this.isShuttingDown && wokeAtMs < this.sessions.suspendedAtMs;
-    if (this.hasAddresses && couldRelease && releaseMs <= SURE_RELEASE_MS)
+    if (this.hasAddresses && couldRelease && releaseMs <= this.#world.sureReleaseMs)
       this.#world.fail(`the fence of node ${this.pnn} removes an address that CTDB would have released`);
     this.#addressesGoAtMs = 0;
   }

@@ -45,6 +45,8 @@ export class Model {
   isNameless = false;
   /** For how long a ban takes to release the addresses. */
   releaseMs = 0;
+  /** CTDB has to get this long for that. */
+  sureReleaseMs = 750;
   /** The kernel's settings that are not the default, and the silence after which it ends a connection with them. */
   tcp = {};
   tcpTimeoutMs = 924_600;

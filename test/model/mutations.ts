@@ -5,7 +5,7 @@ const [rule, situation, facts, observer, link] = ['rule', 'situation', 'facts', 
 );
 const [loop, timing, lockWatch, leaderCare] = ['loop', 'timing', 'lock-watch', 'leader-care'].map(inFile);
 const [resets, stepDown, leadership] = ['resets', 'step-down', 'leadership'].map(inFile);
-const [phases, ban] = ['stop/phases', 'stop/ban'].map(inFile);
+const [phases, ban, releaseTime] = ['stop/phases', 'stop/ban', 'stop/release-time'].map(inFile);
 const inSource = (path, ...rest) => ({ ...rule(...rest), file: `src/${path}.ts` });
 const tcp = (...rest) => inSource('ctdb/tcp-settings', ...rest);
 
@@ -104,6 +104,8 @@ export const MUTATIONS = [
     '|| nowMs >= phase.removeAtMs',
     '|| ruleWantsBan && nowMs >= phase.removeAtMs',
   ),
+  releaseTime('an outage of etcd leaves CTDB only a second', "cause === 'fence-no-etcd'", 'false'),
+  releaseTime('a pause is taken for an outage of etcd', 'awakeMs >= lockAgeMs', 'true'),
   phases('the fence removes the addresses itself', 'nowMs >= phase.removeAtMs - STEP_MS / 2', 'true'),
   phases('the sessions are ended before their addresses are gone', 'return waits ?', 'return false ?'),
   phases('smbd stays suspended while an address stays', 'nowMs - phase.sinceMs < limitMs', 'true'),

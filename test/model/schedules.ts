@@ -349,6 +349,31 @@ const DEPARTURES = {
       return [node.pnn];
     },
   },
+  'etcd fails while a node is down': {
+    site: () => ({ sureReleaseMs: 1_500 }),
+    play: (model, node) => {
+      model.kill(node, model.random.chance(0.5));
+      settle(model);
+      model.etcd.failUntil(Infinity);
+      return allOf(model);
+    },
+  },
+  'a node is cut off, and later it alone reaches etcd': (model) => {
+    const node = model.random.pick(othersOf(model, leaderOf(model)));
+    isolate(model, node);
+    settle(model);
+    for (const other of othersOf(model, node)) other.reachesEtcd = false;
+    return allOf(model);
+  },
+  'a node is down, and a follower is paused and cut off': (model) => {
+    if (model.size < 3) return [];
+    const [dead, node] = model.random.shuffle(othersOf(model, leaderOf(model)));
+    model.kill(dead, true);
+    settle(model);
+    isolate(model, node);
+    pause(model, node, 2 * model.deadMs);
+    return [node.pnn];
+  },
   'a node loses another, then all, and its ctdbd hangs': (model, node) => {
     cutBoth(model, node, model.random.pick(othersOf(model, node)));
     model.run(model.random.between(0, model.deadMs));

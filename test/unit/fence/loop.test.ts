@@ -161,6 +161,11 @@ const RESET = {
   at: (atMs, fence) => atMs === 1_250 && fence.onNote({ kind: 'reset', pnn: 1, rank: 5, agoMs: 0 }),
 };
 const cutOff = (changes) => ({ stateAt: () => changes, silentFromMs: 2_000 });
+/** Node 2 is down and etcd is silent, so the leader's broadcasts end with its lease. */
+const outage = (leaseMs, vnnMap = [0, 1]) => ({
+  stateAt: () => ({ deadMs: 25_000, nodes: without(2), vnnMap }),
+  at: leads(1, leaseMs),
+});
 const stopped = (isFrozen) => ({
   stateAt: (atMs) => (atMs < 1_250 ? {} : { ...INACTIVE, isStopped: true, isFrozen }),
 });
@@ -170,6 +175,20 @@ for (const [name, scene, releaseMs, expected] of [
   ['the fence removes those that the others can take over', cutOff({}), Infinity, [0, 2_000, 2_250]],
   ['that is later with the default keepalive', cutOff({ deadMs: 25_000 }), Infinity, [0, 3_500, 3_750]],
   ['after a reset CTDB gets one second', RESET, Infinity, [0, 1_000, 1_250]],
+  [
+    'CTDB gets the usual time when etcd fails while a node is down',
+    outage(7_500),
+    Infinity,
+    [0, 3_500, 3_750],
+  ],
+  ['also with a long lock_ttl', outage(25_000), Infinity, [0, 3_500, 3_750]],
+  [
+    'but one second if no recovery has left that node out',
+    outage(7_500, [0, 1, 2]),
+    Infinity,
+    [0, 1_000, 1_250],
+  ],
+  ['and one second after a pause', { ...outage(7_500), stallsAt: 'write' }, Infinity, [0, 1_000, 1_250]],
   ['the addresses of a stopped node are left to CTDB', stopped(true), 6_000, [NEVER, NEVER, 6_000]],
   ['its sessions end although an address stays', stopped(true), Infinity, [NEVER, NEVER, 10_000]],
   ['they end sooner if they keep a database from freezing', stopped(false), Infinity, [NEVER, NEVER, 4_000]],
