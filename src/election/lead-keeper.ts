@@ -1,7 +1,7 @@
 /** Keeps CTDB's lead where the lock is: on this node while the helper claims the lock, and soon on another after its release. */
 import type { Disposer } from '../base/clock.ts';
 import { forceElection } from '../ctdb/force-election.ts';
-import type { DaemonListener, ElectionPort, Note } from '../ctdb/socket/control-port.ts';
+import type { DaemonListener, DaemonState, ElectionPort, Note } from '../ctdb/socket/control-port.ts';
 
 // From the note of a `handover` until the lock is free. The command of 1.3.0 waits for the next round of the recovery daemon.
 const HANDOVER_MS = 3_000;
@@ -44,7 +44,10 @@ export class LeadKeeper implements DaemonListener {
    * needs no recovery, because no node leaves. CTDB before 4.16 gets no call: a fence that heard one would take the silence
    * after it for a lost leader.
    */
-  onReleased(): void {
+  onReleased(runState: DaemonState['runState']): void {
+    // In recovery mode the event `shutdown` cannot open a database, and the recovery would wait for that event to time out.
+    // The other nodes' fences call the election when this ctdbd has exited.
+    if (runState === 'shutdown') return;
     const isHandover = this.#now() - this.#handoverAtMs < HANDOVER_MS;
     if (this.#leader !== undefined && !isHandover) forceElection(this.#daemon, 'all');
   }

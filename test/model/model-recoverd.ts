@@ -103,7 +103,7 @@ export class ModelRecoverd {
     this.holder.endClaim();
     if (!isKilled && this.#node.reachesEtcd && etcd.hasQuorum && etcd.lock === this.holder.lock) {
       etcd.lock = undefined;
-      if (this.#node.isWorking) this.holder.keeper.onReleased();
+      if (this.#node.isWorking) this.holder.keeper.onReleased(this.#node.state().runState);
     }
     this.holder = undefined;
     this.#hasLostLock = true;

@@ -132,6 +132,7 @@ export const MUTATIONS = [
     'this.#clients = Infinity;',
   ),
   inSource('ctdb/force-election', 'an election sets no recovery mode', 'daemon.setRecoveryMode();', ''),
+  inSource('election/lead-keeper', 'a shutdown sets recovery mode', "runState === 'shutdown'", 'false'),
   inSource('election/lead-keeper', 'a late broadcast is believed', 'if (claim.isClaiming())', 'if (false)'),
   leadership(
     'a holder of a moment counts as the last leader',

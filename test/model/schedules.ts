@@ -389,6 +389,17 @@ const DEPARTURES = {
     for (const { recoverd } of model.nodes) recoverd.mayLead = false;
     return allOf(model);
   },
+  'the leader shuts down, and its event opens a database': (model) => {
+    const leader = leaderOf(model);
+    leader.isShuttingDown = true;
+    leader.recoverd.mayLead = false;
+    leader.recoverd.resign();
+    // In recovery mode ctdbd defers each attach (samba, `ctdb_control_db_attach` in ctdb/server/ctdb_ltdb_server.c).
+    if (model.run(1_000, () => leader.isRecovering)) model.fail('the event shutdown waits for a database');
+    model.kill(leader, true);
+    if (!model.run(1_000, () => leaderOf(model) !== undefined) && !model.ignoresCalls)
+      model.fail('the election waits for the leader timeout');
+  },
   'a node is stopped while it shuts down': (model, node) => {
     node.isShuttingDown = true;
     model.run(3_000);

@@ -51,6 +51,13 @@ export class StateReader {
       state.isUnhealthy = self.isUnhealthy;
       this.#nodeMap = data;
     });
+    connection.ask('GET_RUNSTATE', (data) => {
+      const value = wordOf('the run state', data, 0, 1);
+      if (value > RUNSTATE.shutdown) throw new ProtocolError(`the run state is ${value}`);
+      state.hasEverRecovered = value > RUNSTATE.firstRecovery;
+      state.runState =
+        value < RUNSTATE.running ? 'starting' : value === RUNSTATE.running ? 'running' : 'shutdown';
+    });
     connection.ask('GET_RECMODE', (_, mode) => (state.isRecovering = mode !== 0));
     connection.ask('GET_BAN_STATE', (data) => (state.banS = wordOf('the ban', data, 1, 2)));
     // The statistics make ctdbd count all its memory, so a node that serves does not ask for them.
@@ -97,13 +104,6 @@ export class StateReader {
       // With `[failover] disabled` no address is ever on a node.
       this.#movesAddresses ||= all.some(({ pnn }) => pnn !== UNKNOWN_PNN);
       state.publicAddresses = this.#movesAddresses ? all.map(({ address }) => address) : [];
-    });
-    connection.ask('GET_RUNSTATE', (data) => {
-      const value = wordOf('the run state', data, 0, 1);
-      if (value > RUNSTATE.shutdown) throw new ProtocolError(`the run state is ${value}`);
-      state.hasEverRecovered = value > RUNSTATE.firstRecovery;
-      state.runState =
-        value < RUNSTATE.running ? 'starting' : value === RUNSTATE.running ? 'running' : 'shutdown';
     });
   }
 }

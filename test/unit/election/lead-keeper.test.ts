@@ -36,9 +36,9 @@ test('a handover that has failed does not keep a later release from its election
   const { world, keeper } = makeKeeper();
   keeper.onNote({ kind: 'handover', from: 0, to: [1], off: [-1], timeoutMs: 0 });
   keeper.onLeader(0);
-  keeper.onReleased();
+  keeper.onReleased('running');
   assert.deepEqual(world.sent, []);
   world.nowMs = 3_000;
-  keeper.onReleased();
+  keeper.onReleased('running');
   assert.deepEqual(world.sent, ['recovery mode', 'all']);
 });
