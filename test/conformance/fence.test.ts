@@ -8,12 +8,13 @@ import { readFenceReport } from '../../src/fence/report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { removeAddresses } from '../../src/fence/stop/addresses.ts';
 import { Sessions } from '../../src/fence/stop/sessions.ts';
+import { tickleClients } from '../../src/fence/stop/tickle.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';
 import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../support/control-contract.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { freePort } from '../support/ports.ts';
-import { isRunning, processState, runChecked } from '../support/processes.ts';
+import { isRunning, processState, run, runChecked } from '../support/processes.ts';
 
 const THIS_NODE = 0xf0000001;
 const [DISCONNECTED, STOPPED] = [0x1, 0x20];
@@ -152,15 +153,30 @@ void describe('the fence', { concurrency: 4 }, () => {
       "$@"
       cat $setting; ip -oneline address | grep -o '[^ ]*99[^ ]*/'`;
     let stdout;
-    const run = async (command, args) => {
+    const runApart = async (command, args) => {
       const inNamespace = ['--map-root-user', '--net', 'sh', '-ec', script, 'sh'];
       stdout = await runChecked('unshare', [...inNamespace, command, ...args]);
       return { kind: 'exited', code: 0, stdout };
     };
-    const result = await removeAddresses([...PUBLIC_ADDRESSES, '10.99.0.9'], run);
+    const result = await removeAddresses([...PUBLIC_ADDRESSES, '10.99.0.9'], runApart);
     assert.deepEqual(
       [result, stdout.split('\n').slice(-3)],
       [{ removed: PUBLIC_ADDRESSES }, ['0', '10.99.0.8/', '']],
+    );
+  });
+
+  test('tickles the clients in each round although one has no route, and says so once', async () => {
+    const programs = `
+      ss() { echo 'ESTAB 0 0 10.99.0.7:445 10.99.1.1:50000'; }; ip() { :; }; sleep() { :; }
+      ctdb() { cat; echo 'Failed to send 1 tickles' >&2; return 1; }`;
+    let result;
+    const failure = await tickleClients(PUBLIC_ADDRESSES, async (shell, [option, script, ...rest]) => {
+      result = await run(shell, [option, programs + script, ...rest]);
+      return { ...result, kind: 'exited', code: result.status };
+    });
+    assert.deepEqual(
+      [result.stdout, failure],
+      ['10.99.1.1:50000 10.99.0.7:445\n'.repeat(15), 'Failed to send 1 tickles'],
     );
   });
 

@@ -7,14 +7,18 @@ import type { RunCommand } from '../../base/command.ts';
 
 // CTDB's release ends this side of each connection, so they are listed again and again until the addresses are gone: for 10 s at
 // most. A tickle has no effect before the takeover, which this node may not hear of, so it is repeated for 15 s. `ctdb tickle`
-// reads the receiver first, and that of CTDB 4.13 takes no brackets.
+// reads the receiver first, and that of CTDB 4.13 takes no brackets. It fails if one client has no route, but has tickled the
+// others then. So the rounds go on, and only a failure of the last is reported.
 const TICKLE_SCRIPT = `
 filter=$(printf ' or src [%s]' "$@")
 list() { ss -Htn state connected exclude time-wait "\${filter# or }"; }
 is_left() { printf 'address show to %s\\n' "$@" | ip -oneline -force -batch - | grep -q .; }
 listed=$(for _ in $(seq 100); do list && is_left "$@" || break; sleep 0.1; done; list) || exit
 connections=$(echo "$listed" | tr -d '[]' | awk 'NF { print $5, $4 }' | sort -u)
-[ -z "$connections" ] || for _ in $(seq 15); do echo "$connections" | ctdb tickle || exit; sleep 1; done
+[ -n "$connections" ] || exit 0
+tickle() { echo "$connections" | ctdb tickle; }
+for _ in $(seq 14); do tickle 2>/dev/null; sleep 1; done
+tickle
 `;
 const TIMEOUT_MS = 60_000;
 
