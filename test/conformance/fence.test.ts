@@ -38,6 +38,11 @@ const alive = (pids) =>
 const suspended = (pids) => alive(pids).filter((name) => processState(pids[name]) === 'T');
 const ALL_OF_SMBD = ['listener', 'notifyd', 'session'];
 
+// Both give the listener a process group without a session.
+const SHELL_JOB = { detached: true, parent: ['bash', '-c', 'set -m; "$@" & fg >&2', 'bash'] };
+const SUPERVISOR = 'import os, subprocess, sys; subprocess.run(sys.argv[1:], preexec_fn=os.setpgrp)';
+const SUPERVISED = { detached: true, parent: ['python3', '-c', SUPERVISOR] };
+
 async function appendSetting({ base }, line) {
   await writeFile(
     base.configFile,
@@ -181,14 +186,16 @@ void describe('the fence', { concurrency: 4 }, () => {
   });
 
   // Any other group would have this process in it.
-  for (const [detached, expected] of [
-    [true, ALL_OF_SMBD],
-    [false, ['listener', 'session']],
+  for (const [name, options, expected] of [
+    ['with a process group of its own', { detached: true }, ALL_OF_SMBD],
+    ['without a process group of its own', {}, ['listener', 'session']],
+    ['below a supervisor', SUPERVISED, ALL_OF_SMBD],
+    ["as a shell's job", SHELL_JOB, ['session']],
   ])
-    test(`suspends only this ctdbd's smbd, ${detached ? 'with' : 'without'} a process group of its own`, async () => {
+    test(`suspends only this ctdbd's smbd, ${name}`, async () => {
       await using ctdbd = await FakeCtdbd.start({});
-      const own = await ctdbd.startSmbd(undefined, { detached });
-      const foreign = await ctdbd.startSmbd('other.tdb.0', { detached });
+      const own = await ctdbd.startSmbd(undefined, options);
+      const foreign = await ctdbd.startSmbd('other.tdb.0', options);
       const sessions = new Sessions(ctdbd.process.pid, assert.fail);
       sessions.suspend();
       await ctdbd.until('it is suspended', () => suspended(own).length >= expected.length);
@@ -249,13 +256,17 @@ void describe('the fence', { concurrency: 4 }, () => {
       assert.deepEqual(alive(smbd), ['listener', 'notifyd']);
     });
 
-  test('ends a suspension that an earlier fence has left', async () => {
-    await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
-    const smbd = await ctdbd.startSmbd(undefined, { detached: true });
-    process.kill(-smbd.listener, 'SIGSTOP');
-    ctdbd.run();
-    await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
-  });
+  for (const [name, options, targetOf] of [
+    ['a daemon', { detached: true }, ({ listener }) => -listener],
+    ["a shell's job", SHELL_JOB, ({ session }) => session],
+  ])
+    test(`ends the suspension of ${name} that an earlier fence has left`, async () => {
+      await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
+      const smbd = await ctdbd.startSmbd(undefined, options);
+      process.kill(targetOf(smbd), 'SIGSTOP');
+      ctdbd.run();
+      await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
+    });
 
   test("leaves an administrator's ban as it is", async () => {
     await using ctdbd = await startNode();

@@ -44,9 +44,8 @@ export class ModelSessions {
     return this.#world.locksRecords && this.#suspension?.hasSessions === true;
   }
 
-  /** A listener that is PID 1 ignores SIGSTOP. */
   open() {
-    if (!this.isSuspended || this.#world.isListenerInit) this.sinceMs ??= this.#world.nowMs;
+    if (!this.isSuspended || this.#world.listenerRunsOn) this.sinceMs ??= this.#world.nowMs;
   }
 
   /** Whether they cache writes. */

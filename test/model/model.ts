@@ -31,8 +31,8 @@ export class Model {
   cachesWrites = false;
   /** A session has locked a record when it is suspended. */
   locksRecords = false;
-  /** smbd's listener is PID 1 of a container. */
-  isListenerInit = false;
+  /** smbd's listener is not suspended: it is PID 1 of a container, or a shell's job. */
+  listenerRunsOn = false;
   /** For how long the fence has to search for a listener that it does not know. */
   searchMs = 0;
   /** For how long ctdbd leaves the fence's requests unread when a stop begins. */

@@ -24,7 +24,7 @@ function modelOf(seed, isTracing, given = {}) {
     cachesWrites: random.chance(0.2),
     ignoresCalls: random.chance(0.25),
     locksRecords: random.chance(0.2),
-    isListenerInit: random.chance(0.1),
+    listenerRunsOn: random.chance(0.1),
     ...given.site,
   };
   const options = { size, profile, leader: random.integer(0, size - 1), seed: random.bits(), ...given, site };

@@ -124,13 +124,12 @@ export class FakeCtdbd {
 
   /**
    * Resolves to the pids of `listener`, `session` and `notifyd`. By default it is a client of this ctdbd.
-   * @param options of `spawn`; with `detached` the listener leads a process group, as a daemon does
+   * @param options of `spawn`; with `detached` the listener leads a process group, as a daemon does. `parent` is a command
+   *   that starts the listener
    */
-  async startSmbd(database = 'locking.tdb.0', options = {}) {
-    const child = spawnTied('bash', ['-c', SMBD, 'bash', join(this.base.base, database)], {
-      stdio: 'pipe',
-      ...options,
-    });
+  async startSmbd(database = 'locking.tdb.0', { parent = [], ...options } = {}) {
+    const [command, ...args] = [...parent, 'bash', '-c', SMBD, 'bash', join(this.base.base, database)];
+    const child = spawnTied(command, args, { stdio: 'pipe', ...options });
     this.#children.push(child);
     let output = '';
     child.stdout.on('data', (text) => (output += text));
