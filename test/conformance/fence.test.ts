@@ -236,10 +236,11 @@ void describe('the fence', { concurrency: 4 }, () => {
     await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
   });
 
-  for (const [name, victimsOf] of [
+  for (const [name, victimsOf, survivors = ['listener', 'notifyd']] of [
     ['ctdbd', (ctdbd) => [ctdbd.process.pid]],
     ['the fence and its shell', (_, fence) => [fence.parentPid, fence.pid]],
     ['the fence and ctdbd', (ctdbd, fence) => [fence.pid, ctdbd.process.pid]],
+    ['the listener and the fence', (_, fence, smbd) => [smbd.listener, fence.pid], ['notifyd']],
   ])
     test(`leaves nothing of smbd suspended after a kill of ${name}`, async () => {
       await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
@@ -251,9 +252,9 @@ void describe('the fence', { concurrency: 4 }, () => {
       ctdbd.set({ flags: [STOPPED, 0, 0], generation: 1 });
       await ctdbd.until('the stop has begun', () => ctdbd.lines('fence-inactive').length > 0);
       await ctdbd.until('smbd is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
-      for (const pid of victimsOf(ctdbd, fence)) process.kill(pid, 'SIGKILL');
+      for (const pid of victimsOf(ctdbd, fence, smbd)) process.kill(pid, 'SIGKILL');
       await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
-      assert.deepEqual(alive(smbd), ['listener', 'notifyd']);
+      assert.deepEqual(alive(smbd), survivors);
     });
 
   for (const [name, options, targetOf] of [
@@ -328,7 +329,11 @@ void describe('the fence', { concurrency: 4 }, () => {
       ctdbd.set(NODE_2_IS_LOST);
       await ctdbd.until('the node is stopped', async () => {
         await etcd.etcdctl(['lease', 'keep-alive', '--once', lease]);
-        return ctdbd.state.bans > 0 && /Fencing/.test(ctdbd.log) && ctdbd.lines('fence-failed').length > 0;
+        return (
+          ctdbd.state.bans > 0 &&
+          ctdbd.lines('fence-other-side').length > 0 &&
+          ctdbd.lines('fence-failed').length > 0
+        );
       });
       assert.deepEqual(
         [ctdbd.lines('fence-other-side').length, ctdbd.lines('fence-failed').length],

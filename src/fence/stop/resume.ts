@@ -1,15 +1,25 @@
 /** What the guard runs when its fence has died while smbd was suspended. */
 import { errorText } from '../../base/errors.ts';
 import type { Log } from '../../base/log.ts';
-import { Sessions } from './sessions.ts';
+import type { Listener } from '../smbd.ts';
+import { Sessions, type SessionsLeft } from './sessions.ts';
 
-export function resumeSmbd(listenerPids: string, log: Pick<Log, 'error'>): void {
+const OUTCOMES: Record<SessionsLeft, string> = {
+  none: 'the sessions are ended, and the rest of smbd goes on',
+  caching: 'the sessions are told to exit, and the rest of smbd goes on',
+  unknown: 'smbd stays suspended, so restart it',
+};
+
+/** What `startGuard` has passed on. After an upgrade that can be the fence of 1.5.0, which names no groups. */
+function listenersOf({ SUSPENDED = '', SUSPENDED_GROUPS = SUSPENDED }: NodeJS.ProcessEnv): Listener[] {
+  const groupIds = SUSPENDED_GROUPS.split(',');
+  return SUSPENDED.split(',').map((pid, nth) => ({ pid: Number(pid), groupId: Number(groupIds[nth]) }));
+}
+
+export function resumeSmbd(env: NodeJS.ProcessEnv, log: Pick<Log, 'error'>): void {
   const onError = (what: string, error: unknown): void => {
     log.error('fence-failed', `Cannot ${what}: ${errorText(error)}; restart smbd`);
   };
-  new Sessions(undefined, onError, listenerPids.split(',').map(Number)).end(false);
-  log.error(
-    'fence-failed',
-    'The fence has ended while smbd was suspended; the sessions are ended, and smbd goes on',
-  );
+  const left = new Sessions(undefined, onError).endSuspensionOf(listenersOf(env));
+  log.error('fence-failed', `The fence has ended while smbd was suspended; ${OUTCOMES[left]}`);
 }
