@@ -32,6 +32,8 @@ export class ModelNode {
   /** Follows `hasStorage`, but only outside a recovery (samba, `ctdb_check_health` in ctdb/server/ctdb_monitor.c). */
   isUnhealthy = false;
   reachesEtcd = true;
+  /** The takeover run of a recovery has it as still banned. */
+  missesTakeover = false;
   /** When it was last banned or stopped. */
   inactiveAtMs = -Infinity;
   /** CTDB releases them one by one. */
@@ -140,6 +142,12 @@ export class ModelNode {
         ),
       ...this.electionPort((call) => this.#local.push(call)),
       flush: () => undefined,
+      announceAddresses: () => undefined,
+      readAddressHosts: (onHosts) =>
+        this.#local.push(() =>
+          onHosts(world.nodes.flatMap(({ pnn, hasAddresses }) => (hasAddresses ? [pnn, pnn] : []))),
+        ),
+      askForTakeoverRun: () => this.#local.push(() => (this.#awaitsAddresses = true)),
       resign: () => this.#local.push(() => world.ignoresCalls || this.recoverd.resign()),
       send: (to, note) =>
         this.#local.push(() => {
@@ -289,7 +297,8 @@ export class ModelNode {
       vnnMap: this.#world.lmastersAmong(members),
       isRecovering: false,
     });
-    this.#awaitsAddresses = true;
+    this.#awaitsAddresses = !this.missesTakeover;
+    this.#fence?.onRecovered();
     this.runningAtMs = Math.min(this.runningAtMs, this.#world.nowMs + STARTUP_MS);
   }
 

@@ -131,6 +131,7 @@ export const MUTATIONS = [
     'this.#clients = state.clients;',
     'this.#clients = Infinity;',
   ),
+  inFile('address-care')('a node stays without addresses', '!hosts.includes(pnn)', 'false'),
   inSource('ctdb/force-election', 'an election sets no recovery mode', 'daemon.setRecoveryMode();', ''),
   inSource('election/lead-keeper', 'a shutdown sets recovery mode', "runState === 'shutdown'", 'false'),
   inSource('election/lead-keeper', 'a late broadcast is believed', 'if (claim.isClaiming())', 'if (false)'),

@@ -295,6 +295,16 @@ const DEPARTURES = {
     node.setBan(model.random.pick([3, 20, 60]));
     return [node.pnn];
   },
+  'a ban ends just as a recovery begins': {
+    site: () => ({ hasAddresses: true }),
+    play: (model, node) => {
+      node.setBan(20);
+      node.missesTakeover = true;
+      model.run(20_000);
+      if (!model.run(BACK_MS, () => node.hasAddresses)) model.fail(`node ${node.pnn} gets no address back`);
+      return [node.pnn];
+    },
+  },
   'the connections of a node are reset': (model, node) => {
     const ms = model.random.between(375, model.random.pick([1_000, 10_000]));
     const others = othersOf(model, node);

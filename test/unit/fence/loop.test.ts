@@ -29,6 +29,7 @@ function run({
   isEnabled = true,
   isLockFree = false,
   helpers = [],
+  addressHosts = [0],
   releaseMs = 0,
   stallsAt,
   silentFromMs = Infinity,
@@ -58,6 +59,8 @@ function run({
       callElection: note('election'),
       flush: () => stall('write'),
       announceAddresses: note('announce'),
+      readAddressHosts: (on) => on(addressHosts),
+      askForTakeoverRun: note('takeover run'),
       deferRecovery: ignore,
       send: ignore,
     },
@@ -336,3 +339,17 @@ test('after a recovery the addresses are announced, unless the node is fenced', 
   const { timesOf } = run({ ms: 3_000, at, stateAt: (atMs) => (atMs < 1_000 ? {} : INACTIVE) });
   assert.deepEqual(timesOf('announce'), [500]);
 });
+
+for (const [name, addressHosts, changes, expected] of [
+  ['asks for one takeover run if it has no address and another node has two', [1, 2, 2], {}, [3_000]],
+  ['asks for none if it has an address', [0, 2, 2, 2], {}, []],
+  ['asks for none if there are fewer addresses than nodes', [1, 2], {}, []],
+  ['asks for none while it is unhealthy', [1, 2, 2], { isUnhealthy: true }, []],
+  ['asks for none while it starts', [1, 2, 2], { runState: 'starting' }, []],
+])
+  test(`a node that a recovery takes back ${name}`, () => {
+    const stateAt = (atMs) => (atMs < 3_000 ? INACTIVE : changes);
+    const at = (atMs, fence) => [1_000, 3_000].includes(atMs) && fence.onRecovered();
+    const { timesOf } = run({ ms: 8_000, stateAt, at, addressHosts });
+    assert.deepEqual([timesOf('announce'), timesOf('takeover run')], [[3_000], expected]);
+  });
