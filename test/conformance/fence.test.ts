@@ -246,7 +246,8 @@ void describe('the fence', { concurrency: 4 }, () => {
       await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
       // An address that stays keeps smbd suspended. A stopped node removes none.
       ctdbd.set({ publicV4: [127, 0, 0, 1] });
-      const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+      // The parent outlives the listener, or the others would exit at the end of their input.
+      const smbd = await ctdbd.startSmbd(undefined, { parent: ['bash', '-c', 'setsid "$@"; read', 'bash'] });
       ctdbd.run();
       const fence = await ctdbd.fence();
       ctdbd.set({ flags: [STOPPED, 0, 0], generation: 1 });
