@@ -3,9 +3,10 @@
 # Debian release under .cache/ctdb/, with that release's ctdb in it; bookworm's also has what the helper in Python
 # needs. Does only what is missing. Needs root: CTDB does.
 #
-# Usage: test/ctdb/setup.sh [--no-build] [CODENAME[-smbd]…] [bookworm-ceph]
-#   -smbd          a root that also has Samba's file server, as bookworm's always does
-#   bookworm-ceph  a copy of bookworm's root with Ceph, and Samba's module for it
+# Usage: test/ctdb/setup.sh [--no-build] [CODENAME[-smbd]…] [bookworm-ceph] [bookworm-gluster]
+#   -smbd             a root that also has Samba's file server, as bookworm's always does
+#   bookworm-ceph     a copy of bookworm's root with Ceph, and Samba's module for it
+#   bookworm-gluster  the same with GlusterFS
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
@@ -49,19 +50,20 @@ make_root() {
   keyring=$(find "$root/usr/share/keyrings" -name 'debian-archive-keyring.*' | sort | head -n 1)
 }
 
-# Ceph's packages are only unpacked, because their scripts would set up services.
-make_ceph_root() {
-  local root=$cache/ctdb/bookworm-ceph state=$cache/apt/ceph deb
+# The packages of a file system are only unpacked, because their scripts would set up services.
+# Usage: make_storage_root NAME PACKAGE…
+make_storage_root() {
+  local root=$cache/ctdb/bookworm-$1 state=$cache/apt/$1 deb
   if [ -e "$root/.complete" ]; then return; fi
   keyring='' make_root bookworm
-  say "making a root with Ceph in ${root#"$checkout"/}"
+  say "making a root with $1 in ${root#"$checkout"/}"
   rm -rf "$root.new" "${root:?}"
   cp -a "$cache/ctdb/bookworm" "$root.new"
   new_apt_state "$state"
   printf 'deb [signed-by=%s] %s bookworm main\n' /usr/share/keyrings/debian-archive-keyring.gpg "$(debian_mirror)" >"$state/sources.list"
   quietly private_apt "$state" apt-get -o APT::Update::Error-Mode=any update
   quietly private_apt "$state" apt-get -o Dir::State::status="$root.new/var/lib/dpkg/status" install --download-only --yes \
-    --no-install-recommends ceph-mon ceph-osd ceph-mds python3-cephfs samba-vfs-modules
+    --no-install-recommends "${@:2}" samba-vfs-modules
   # Unlike `dpkg -x`, this keeps the links from /lib and /bin into /usr.
   for deb in "$state"/archives/*.deb; do dpkg-deb --fsys-tarfile "$deb" | tar -x --keep-directory-symlink -C "$root.new"; done
   rm -rf "$state"
@@ -71,5 +73,9 @@ make_ceph_root() {
 mkdir -p "$cache/ctdb"
 keyring=
 for release in "${releases[@]}"; do
-  if [ "$release" = bookworm-ceph ]; then make_ceph_root; else make_root "$release"; fi
+  case $release in
+    bookworm-ceph) make_storage_root ceph ceph-mon ceph-osd ceph-mds python3-cephfs ;;
+    bookworm-gluster) make_storage_root gluster glusterfs-server ;;
+    *) make_root "$release" ;;
+  esac
 done
