@@ -10,7 +10,7 @@ const TICK_MS = 125;
 // CTDB dials a disconnected node once a second.
 const DIAL_MS = 1_000;
 
-// A connection that is back sooner may not be noticed ("What remains" in docs/limits.md).
+// A connection that is back sooner may not be noticed (`short-reset` in docs/design/rare-cases.md).
 const AWAY_MS = 375;
 
 // Until a takeover run has moved an address: from the thaw of the databases, and from the give-up, for which the run waits.
@@ -51,7 +51,7 @@ export class Model {
   tcp = {};
   tcpTimeoutMs = 924_600;
   controlTimeoutMs = 60_000;
-  /** Until then, both sides may serve: the windows of "What remains" in docs/limits.md. */
+  /** Until then, both sides may serve: the windows of docs/limits.md#what-remains. */
   excusedUntilMs = 0;
   /** By pair of nodes, when the first last could grant files that the second had open. */
   #grantedAtMs;
@@ -200,7 +200,7 @@ export class Model {
     const pair = one.pnn * this.size + other.pnn;
     const isGivenUp = !one.peers[other.pnn].isConnected;
     const isTimedOut = one.isWorking && nowMs - this.#silentSinceMs(one, other) >= this.controlTimeoutMs;
-    // A session that begins on an inactive node before its databases are frozen is in "What remains".
+    // A session that begins on an inactive node before its databases are frozen is assumption F of docs/design/proofs.md.
     const isLate = other.isInactive && other.sessions.sinceMs >= other.inactiveAtMs;
     const isLeftOut = one.generation !== undefined && !one.members.includes(other.pnn) && !isLate;
     if (other.sessions.areOpen && (isGivenUp || isTimedOut || isLeftOut)) this.#grantedAtMs[pair] = nowMs;

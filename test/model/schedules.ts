@@ -8,7 +8,7 @@ import { Model } from './model.ts';
 // starts alone, and the start of smbd.
 const BACK_MS = 90_000;
 
-// "What remains" in docs/limits.md: for how long both sides can serve after a connection is back, a reset that lasts, and
+// docs/limits.md#what-remains: for how long both sides can serve after a connection is back, a reset that lasts, and
 // the waking of a machine.
 const WINDOW_MS = { back: 750, reset: 6_000, waking: 1_500 };
 
