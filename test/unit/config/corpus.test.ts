@@ -55,6 +55,11 @@ function saidOf(file, given) {
 }
 
 test('each file of the corpus has the same result as in release 1.0.0, or the one that was right', () => {
+  assert.deepEqual(
+    saidOf('', {}).config,
+    JSON.parse(JSON.stringify({ ...EMPTY, given: {} })),
+    'add the default of a new key to EMPTY',
+  );
   let count = 0;
   const wrong = CORPUS.flatMap((line) => {
     const entry = JSON.parse(line);
