@@ -173,7 +173,7 @@ function compareWith(release) {
       for (const spelling of [name, oldName]) {
         const { warnings } = configOf(text.replace(name, spelling));
         assert.deepEqual(
-          warnings.filter(({ id }) => id === 'conf-key'),
+          warnings.filter(({ id }) => id === 'warn-key'),
           [],
           spelling,
         );

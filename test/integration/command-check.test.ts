@@ -339,7 +339,9 @@ void describe('a cluster with TLS and logins', () => {
       if (id === undefined) {
         assert.equal(json.verdict, 'ok', JSON.stringify(json.results));
         assert.equal(withId(json, 'login-ok').length, 3);
-        for (const { text } of withId(json, 'tls-days').filter(({ endpoint }) => endpoint !== ''))
+        const ofMembers = withId(json, 'tls-days').filter(({ endpoint }) => endpoint !== '');
+        assert.equal(ofMembers.length, 3);
+        for (const { text } of ofMembers)
           assert.match(text, /^TLSv1\.3, certificate of "etcd" by "ca", \d+ days left$/);
       } else {
         assert.equal(json.verdict, 'broken');

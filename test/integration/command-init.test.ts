@@ -140,11 +140,14 @@ test('a bundle can come through a pipe, and Ctrl-C ends the wait for it', async 
     'mkfifo "$2"; "$0" join "$2" & cat "$1" >"$2"; wait',
   ])
     assert.match((await bash(script)).stderr, /bundle of fs2.*\[join-address\]/);
-  for (const script of [
-    '(exec 3>"$2"; kill -INT $$; tail --pid $$ -f /dev/null) & exec "$0" join "$2"',
-    'yes | "$0" join /dev/stdin',
+  for (const [script, said] of [
+    [
+      '(exec 3>"$2"; kill -INT $$; tail --pid $$ -f /dev/null) & exec "$0" join "$2"',
+      /aborted.*\[setup-damaged\]/,
+    ],
+    ['yes | "$0" join /dev/stdin', /larger.*\[setup-damaged\]/],
   ])
-    assert.match((await bash(script)).stderr, /(aborted|larger).*\[setup-damaged\]/);
+    assert.match((await bash(script)).stderr, said);
 });
 
 test('the advice for a lost description restores it, readable only by its owner', async () => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { makeSite } from '../support/join-network.ts';
+import { DONE } from '../support/join-sandbox.ts';
 import { RELEASE_1_2 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -26,7 +27,7 @@ async function assertRefused(node, id, command = node.join) {
   const files = await node.files();
   const { status, stdout, stderr } = await node.try(command);
   assert.ok(status === 2 && stderr.includes(`[${id}]`), `${command}: ${stdout}${stderr}`);
-  assert.doesNotMatch(stdout, /Done/);
+  assert.ok(!stdout.includes(DONE), stdout);
   assert.equal(await node.files(), files);
   return stderr;
 }
@@ -120,9 +121,10 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
     // A holder that starts now knows only the members that stay.
     assert.match(await fs2.run('cat /etc/ctdb/etcd'), /^hosts = \S+\.2:2379, \S+\.3:2379$/m);
     await hold({ via: '10.0.0.1:2379', hosts: '10.0.0.1:2379 10.0.0.3:2379' });
-    assert.match(await fs2.run(fs2.join), /remove the retired member fs1/);
+    const removal = /remove the retired member fs1/;
+    assert.match(await fs2.run(fs2.join), removal);
     assert.deepEqual(await listOn(fs2), { id, members: ['fs2', 'fs3'] });
-    assert.doesNotMatch(await fs3.run(fs3.join), /remove the retired/);
+    assert.doesNotMatch(await fs3.run(fs3.join), removal);
   });
 
   test('a new member is waited for, but not by a renewal, nor by the removal that it needs', async () => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { etcdProgram } from '../support/etcd-cluster.ts';
 import { makeSite } from '../support/join-network.ts';
+import { DONE } from '../support/join-sandbox.ts';
 import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
 import { clockAhead } from './clock-ahead.ts';
 
@@ -22,7 +23,7 @@ async function assertRefused(node, id, command = node.join) {
   const files = await node.files();
   const { status, stdout, stderr } = await node.try(command);
   assert.ok(status === 2 && stderr.includes(`[${id}]`), `${command}: ${stdout}${stderr}`);
-  assert.doesNotMatch(stdout, /Done/);
+  assert.ok(!stdout.includes(DONE), stdout);
   assert.equal(await node.files(), files);
   return stderr;
 }

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { before, describe, test } from 'node:test';
 import { formatBundle, readBundle } from '../../src/bundle/format.ts';
 import { runAdmin } from '../support/admin-command.ts';
-import { makeSandbox } from '../support/join-sandbox.ts';
+import { DONE, WOULD, makeSandbox } from '../support/join-sandbox.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { clockAhead } from './clock-ahead.ts';
 
@@ -101,7 +101,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.match(announced, /- recovery lock = \/shared\/lock\n +\+ cluster lock = /);
 
     const { stdout, stderr } = await node.try(`umask 077; ${join()}`);
-    assert.ok(stdout.startsWith(announced.replaceAll('Would', 'Done:')), stdout + stderr);
+    assert.ok(stdout.startsWith(announced.replaceAll(WOULD, DONE)), stdout + stderr);
     assert.deepEqual(stderr.match(/(?<=\[)join-\w+/g), [
       'join-route',
       'join-migration',
@@ -123,7 +123,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.equal(modes, '755 root\n644 root\n600 root\n640 ctdb-etcd\n');
 
     const joined = await node.files();
-    assert.doesNotMatch(await node.run(join()), /Done/);
+    assert.doesNotMatch(await node.run(join()), new RegExp(DONE));
     assert.match((await node.try(`${join()} --replace`)).stderr, /\[join-replace\]/);
     assert.equal(await node.files(), joined);
   });

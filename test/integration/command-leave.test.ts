@@ -1,7 +1,7 @@
 // What `leave` takes back and what it keeps. test/systemd/migration.test.ts has it with real systemd and CTDB.
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
-import { makeSandbox } from '../support/join-sandbox.ts';
+import { DONE, WOULD, makeSandbox } from '../support/join-sandbox.ts';
 import { PREVIOUS, RELEASE_1_2, RELEASE_1_3 } from '../support/previous-release.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -55,7 +55,7 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     await node.run(
       'test ! -e /run/ctdb-etcd.pid -a ! -e /var/lib/ctdb-etcd -a -d /var/lib/ctdb-etcd.*/*/member/wal',
     );
-    assert.doesNotMatch(await node.run(LEAVE), /Done|Would/);
+    assert.doesNotMatch(await node.run(LEAVE), new RegExp(`${DONE}|${WOULD}`));
   });
 
   test("gives a site's files back byte for byte, also after a change of profile and a kill", async () => {

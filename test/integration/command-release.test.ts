@@ -103,10 +103,10 @@ void describe('release, on three members', () => {
         body: JSON.stringify({ action, memberID: 0, alarm: 'NOSPACE' }),
       });
     await alarm('ACTIVATE');
-    const { status } = await runAdmin(['release', '--force'], bench.environment);
+    const { status } = await runAdmin(['release', '--force'], { ...bench.environment, SUDO_USER: 'alice' });
     await alarm('DEACTIVATE');
     assert.deepEqual([status, (await holder.exited()).status], [0, 4]);
-    assert.doesNotMatch(holder.stderr, /release by/);
+    assert.doesNotMatch(holder.stderr, /alice/);
   });
 
   test('without a terminal and without --force nothing is released', async () => {

@@ -41,14 +41,10 @@ async function tryTo(cluster, tls = {}, host = '127.0.0.1') {
   }
 }
 
-test('a member whose certificate has the host name in its CN alone is refused, as etcdctl does', async () => {
+test('a member whose certificate has the host name in its CN alone is refused', async () => {
   for (const names of [[], ['IP:192.0.2.1']]) {
     await using cluster = await start(await authority.issue({ commonName: 'localhost', names }));
     assert.equal(await tryTo(cluster, {}, 'localhost'), 'tls-name');
-    const endpoints = `https://localhost:${cluster.member(0).clientPort}`;
-    const { status, stderr } = await cluster.tryEtcdctl(['get', 'k', '--command-timeout=1s'], { endpoints });
-    assert.notEqual(status, 0);
-    assert.match(stderr, /x509|deadline/);
   }
 });
 

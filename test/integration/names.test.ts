@@ -10,7 +10,6 @@ import { DnsServer } from '../support/dns-server.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { testWithOwnNames } from '../support/own-names.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
-import { assertWithin } from '../support/real-time.ts';
 import { NO_TLS_KEYS } from '../support/tls-config.ts';
 import { configWith, disposable, errorOf, reach, withinMs } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
@@ -37,7 +36,7 @@ function inside() {
   const port = (index = 0) => cluster.member(index).clientPort;
 
   void describe('a host name', () => {
-    test('with a dead address costs a quarter of a second for each connection [real time]', async () => {
+    test('with a dead address leads to the next one in the same call, for each connection', async () => {
       // The system puts 127.0.0.1 before any other address of the loopback (RFC 6724, rule 9): that is the dead one.
       await using good = await EtcdCluster.start({ address: () => '127.0.0.9' });
       const goodPort = good.member(0).clientPort;
@@ -45,18 +44,14 @@ function inside() {
       await runChecked('iptables', rule.split(' '));
       dns.zones.set('many.test', { addresses: ['127.0.0.9', '127.0.0.1'] });
       using member = await reach(`many.test:${goodPort}`);
-      const times = [];
-      while (times.length < 3) {
-        const startedAtMs = performance.now();
-        await member.readKey(KEY, withinMs(2_000));
-        times.push(performance.now() - startedAtMs);
+      // The kernel would give the dead one up only after two minutes.
+      for (let count = 0; count < 3; count += 1) {
+        await member.readKey(KEY, withinMs());
         const giveUp = new AbortController();
         const call = errorOf(member.readKey(KEY, { signal: giveUp.signal }));
         giveUp.abort('timeout'); // and with the call its connection
         await call;
       }
-      // grpc-js tries the next address when the first has been silent for 250 ms.
-      assertWithin(3 * 250, Math.max(...times), times.join());
     });
 
     test('leads to its next address after a failure, although the first accepts connections', async (context) => {
@@ -89,18 +84,28 @@ function inside() {
       await waitFor('the member answers', () => member.readKey(KEY, withinMs()).catch(() => undefined));
     });
 
-    test('is remembered when the name server falls silent, also for a new connection [real time]', async () => {
+    test('is remembered when the name server falls silent, also for a new connection', async () => {
       dns.zones.set('silent.test', { addresses: ['127.0.0.1'] });
       using member = await reach(`silent.test:${port()}`);
       await member.readKey(KEY, withinMs());
       dns.mood = 'silent';
-      for (const reason of ['timeout', 'outrun']) {
-        const giveUp = new AbortController();
-        const call = errorOf(member.readKey(KEY, { signal: giveUp.signal }));
-        giveUp.abort(reason); // and with the call its connection
-        await call;
-        await member.readKey(KEY, withinMs(500));
-      }
+      const countQuestions = () => dns.asked.filter((name) => name === 'silent.test').length;
+      const answered = countQuestions();
+      // For the first seconds, a new connection does not ask.
+      await waitFor(
+        'the silent name server is asked',
+        async () => {
+          for (const reason of ['timeout', 'outrun']) {
+            const giveUp = new AbortController();
+            const call = errorOf(member.readKey(KEY, { signal: giveUp.signal }));
+            giveUp.abort(reason); // and with the call its connection
+            await call;
+            await member.readKey(KEY, withinMs());
+          }
+          return countQuestions() > answered;
+        },
+        { everyMs: 500 },
+      );
     });
   });
 

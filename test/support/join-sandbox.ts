@@ -6,6 +6,9 @@ import { LATEST_RELEASE } from './etcd-programs.ts';
 import { helperProgram } from './mutex-parent.ts';
 import { childrenOf, run, spawnTied, temporaryDirectory } from './processes.ts';
 
+/** What `join` and `leave` print before a step. Tests of their absence share them with a test of their presence. */
+export const [DONE, WOULD] = ['Done:', 'Would'];
+
 /** Stand-ins that keep their state in /run. test/systemd has the real programs. */
 const STAND_INS = {
   systemctl: `[ ! -e /run/hook ] || . /run/hook

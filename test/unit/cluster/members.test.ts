@@ -179,11 +179,12 @@ void describe('a hedged question', () => {
   void it('turns a mistake below the port into an unknown error of that member', async () => {
     const asked = ask(1_000);
     await settle();
-    asked.fakes[0].last.explode(new TypeError('oops'));
+    asked.fakes[0].onCall = (call) => call.explode(new TypeError('oops'));
+    asked.fakes[0].onCall(asked.fakes[0].last);
     await asked.clock.advance(1_000);
     const found = asked.outcome();
     assert.ok(found instanceof EtcdError);
-    assert.match(found.message, /a:1: oops|a:1: no answer/);
+    assert.match(found.message, /a:1: oops/);
   });
 
   void it('ends when its time is over, with what each member said last', async () => {

@@ -149,14 +149,15 @@ void describe('a holder', () => {
     await stage.clock.advance(3_000);
     stage.fake.last.refuse('timeout'); // the other member has answered in its place
     await stage.clock.stall(60_000);
-    assert.match(stage.errors.join(), /paused|stalled/);
+    const blamesStall = /paused|stalled/;
+    assert.match(stage.errors.join(), blamesStall);
 
     const { stage: silent } = await stageThatHolds(2, 6_000);
     silent.serveAll(() => undefined);
     for (const fake of silent.fakes) fake.waitsFor = () => 'login'; // each attempt lasts until the deadline
     await silent.clock.advance(6_000);
     assert.deepEqual(silent.errorIds, ['lost-deadline']);
-    assert.doesNotMatch(silent.errors.join(), /paused|stalled/);
+    assert.doesNotMatch(silent.errors.join(), blamesStall);
   });
 
   void it('leaves no timer, no watch and no watchdog behind', async () => {
@@ -197,7 +198,7 @@ void describe('a contender', () => {
       await stage.clock.advanceUntil(() => stage.exitStatus !== undefined, 2_000);
       await stage.clock.advance(5_000);
       assert.deepEqual([etcd.key, etcd.leaseId], [null, undefined], `after ${waitMs} ms`);
-      assert.ok(waitMs === 0 || stage.stdout.join() === 'closed', stage.stdout.join());
+      assert.deepEqual(stage.stdout, waitMs === 0 ? ['0', 'closed'] : ['closed']);
     }
   });
 

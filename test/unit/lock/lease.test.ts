@@ -81,7 +81,7 @@ void describe('a session', () => {
       each.fakes.map((fake) => fake.callsOf('grant').length),
       before,
     );
-    assert.equal(typeof again(), 'string');
+    assert.equal(again(), 'timeout');
   });
 
   void it('takes "lease already exists" for the success of an earlier try', async () => {
@@ -184,7 +184,7 @@ void describe('a session', () => {
     assert.equal(outcome(), 'open');
     for (const call of each.fakes[0].callsOf('revoke')) call.answer('revoke', {});
     await settle();
-    assert.notEqual(outcome(), 'open');
+    assert.equal(outcome(), false);
   });
 
   void it('stops its deadline when it is let go', async () => {
