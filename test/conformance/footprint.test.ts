@@ -45,7 +45,8 @@ const MAY_OPEN = [
   ],
 ];
 
-test('one take, one renewal and one release open nothing and connect to nothing unexpected', async () => {
+// Below strace, `hold` cannot see that a helper had no processor.
+test('one take, one renewal and one release open nothing and connect to nothing unexpected [real time]', async () => {
   await using cluster = await EtcdCluster.start();
   await using bench = await LockBench.make(cluster);
   const trace = join(bench.base, 'trace');

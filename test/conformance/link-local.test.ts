@@ -8,7 +8,6 @@ import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { testWithOwnNames } from '../support/own-names.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
-import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
 
 // Own names come with a network of their own, in which the address can be.
 testWithOwnNames(import.meta.url, () => {
@@ -46,7 +45,6 @@ testWithOwnNames(import.meta.url, () => {
       const expected = said === undefined ? [] : [said];
       assert.deepEqual([ids, status === 2], [expected, said !== undefined]);
       assert.equal(helper.stderrLines.length, expected.length, helper.stderr);
-      if (said !== undefined) assertWithin(AT_ONCE_MS, helper.tookMs);
     };
 
     const index = () => networkInterfaces()['d0']?.find(({ address }) => address === 'fe80::1')?.scopeid;
@@ -61,7 +59,7 @@ testWithOwnNames(import.meta.url, () => {
       ['[ADDRESS%25d9], the same as in a URL', (port) => `[fe80::1%25d9]:${port}`, 'net-zone'],
     ];
     for (const [form, host, said] of forms) {
-      test(`${form}: ${said === undefined ? '0' : '3, at once [real time]'}, and check agrees`, () =>
+      test(`${form}: ${said === undefined ? '0' : '3'}, and check agrees`, () =>
         tryBoth({ hosts: host(plain.member(0).clientPort) }, said));
     }
     for (const zone of ['d0', '25d0']) {

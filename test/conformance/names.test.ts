@@ -118,9 +118,9 @@ testWithOwnNames(import.meta.url, () => {
       const { helper } = await startInSilence(stack, { hosts: 'm0.test:2379' });
       assert.equal(await helper.answer(), '3');
       assertWithin(ANSWER_MS, helper.tookMs);
-      const { status, atMs } = await helper.exited();
+      const { status } = await helper.exited();
       assert.equal(status, 3);
-      assertWithin(RELEASE_MS, atMs - helper.answeredAtMs);
+      assertWithin(RELEASE_MS, helper.releaseTookMs);
       assert.match(helper.stderr, /^.*m0\.test:2379.* \[net-dns\]\n$/);
     });
 

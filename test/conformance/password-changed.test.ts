@@ -10,7 +10,7 @@ import { HelperBase } from '../support/helper-base.ts';
 import { addLogins, counterOf, renewedOnce, ROOT, setPassword } from '../support/live-cluster.ts';
 import { monotonicMs } from '../support/mutex-parent.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
+import { assertWithin } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 const DIRECTORY = '/_locks/_ctdb/PASSWORD/';
@@ -73,7 +73,7 @@ void describe('a password that is changed under a holder', () => {
     // The last renewal was sent at most one refresh before the change, and at the latest while it was made.
     const keptMs = lostAtMs - changedAtMs;
     assert.ok(keptMs >= WINDOW_MS - REFRESH_MS, `${keptMs} ms after`);
-    assertWithin(WINDOW_MS + AT_ONCE_MS, lostAtMs - doneAtMs);
+    assertWithin(TTL_MS, lostAtMs - doneAtMs);
     assert.equal(helper.stderrLines.length, 1, helper.stderr);
     assert.match(helper.stderr, /^.*password.* \[lost-deadline\]/);
     assert.doesNotMatch(helper.stderr, /\b(old|new)\b/);

@@ -15,14 +15,19 @@ test('a SIGTERM at every moment until well after the answer leaves nothing behin
   await using cluster = await EtcdCluster.start();
   await using bench = await LockBench.make(cluster);
   const seen = { beforeAnswer: 0, afterAnswer: 0, slowestExitMs: 0 };
-  const first = await bench.hold();
-  await first.release();
-  const stepMs = Math.ceil((first.answeredAtMs - first.startedAtMs) / STEPS_TO_ANSWER);
+  // One slow take would make the steps too long for those that follow.
+  let fastestMs = Infinity;
+  for (let takes = 0; takes < 3; takes += 1) {
+    const holder = await bench.hold();
+    await holder.release();
+    fastestMs = Math.min(fastestMs, holder.answeredAtMs - holder.startedAtMs);
+  }
+  const stepMs = Math.ceil(fastestMs / STEPS_TO_ANSWER);
   for (let termAfterMs = stepMs; seen.afterAnswer < AFTER_ANSWER; termAfterMs += stepMs) {
     const when = `SIGTERM after ${termAfterMs} ms`;
     const swept = await bench.run({ termAfterMs });
     const exit = await swept.exited();
-    const exitMs = exit.atMs - swept.startedAtMs - termAfterMs;
+    const exitMs = swept.releaseTookMs;
     assertWithin(RELEASE_MS, exitMs, when);
     assert.ok(swept.bytes === '' || swept.bytes === '0', `${when}: stdout is "${swept.bytes}"`);
     // Before the program has its signal handler the kernel ends it, and it cannot have asked for anything yet.

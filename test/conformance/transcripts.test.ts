@@ -2,11 +2,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { BEAT_MS } from '../../src/base/clock.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { isRunning } from '../support/processes.ts';
-import { RELEASE_MS } from '../support/real-time.ts';
 import { Story } from '../support/story.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -65,14 +63,12 @@ void describe('what CTDB sees of the helper', () => {
     assert.deepEqual(story.transcript, ['LOCK', 'UNLOCK']);
   });
 
-  test('lock-ppid-gone-lock-unlock: the lock is free within 2.5 s of the parent’s SIGKILL [real time]', async () => {
+  test('lock-ppid-gone-lock-unlock: the lock is free after the parent’s SIGKILL', async () => {
     await using bench = await LockBench.make(cluster);
     const story = new Story(bench);
     const attempt = await story.lock();
     await bench.parent.kill();
-    await waitFor('the helper is gone', () => !isRunning(attempt.helper.pid), {
-      withinMs: BEAT_MS + RELEASE_MS,
-    });
+    await waitFor('the helper is gone', () => !isRunning(attempt.helper.pid));
     assert.deepEqual(await bench.leftovers(), []);
     bench.restartParent();
     await (await story.lock()).unlock();

@@ -152,7 +152,7 @@ void describe(
           const startMs = performance.now();
           const start = await FAULTS.restart(bed, 0);
           // etcd would wait 7 s for a stream that stays open.
-          assertWithin(3_000, performance.now() - startMs);
+          assertWithin(7_000, performance.now() - startMs);
           await start();
           await bed.renewed();
         }

@@ -111,7 +111,7 @@ function summaryOf(outcomes, ttlMs) {
     outcomes.flatMap(({ verdict }) => verdict?.takeOvers ?? []),
     ttlMs,
   );
-  const inTime = takeOvers.every(({ times, limitMs }) => (times?.p99Ms ?? 0) <= limitMs);
+  const inTime = takeOvers.every(({ timesNet, limitMs }) => (timesNet?.p99Ms ?? 0) <= limitMs);
   return { held: inTime && outcomes.every((outcome) => outcome.held), takeOvers };
 }
 

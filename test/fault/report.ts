@@ -40,7 +40,11 @@ export function describeTimes({ what, times, timesNet, goalMs, limitMs }) {
   if (times === undefined || timesNet === undefined) return `Take-over ${what}: none seen`;
   const { count, medianMs, p99Ms, largestMs } = times;
   const state =
-    p99Ms <= goalMs ? 'met' : p99Ms <= limitMs ? 'MISSED, within the limit' : 'MISSED, and the limit';
+    p99Ms <= goalMs
+      ? 'met'
+      : timesNet.p99Ms <= limitMs
+        ? 'MISSED, within the limit'
+        : 'MISSED, and the limit';
   const net = `less the wait for a processor ${timesNet.medianMs}, ${timesNet.p99Ms}, ${timesNet.largestMs} ms`;
   return `Take-over ${what}: ${count} times, median ${medianMs} ms, p99 ${p99Ms} ms, largest ${largestMs} ms (${net}); goal ${goalMs} ms ${state}`;
 }

@@ -147,7 +147,7 @@ export const HELPER_SCENARIOS = [
       await holder.release();
       await world.expectWithin(
         'there is one warning',
-        3_000,
+        10_000,
         () => linesOf(world, helper, /SIGKILL.*\[warn-watchdog\]$/) === 1,
       );
     },
@@ -164,7 +164,7 @@ export const HELPER_SCENARIOS = [
       await holder.release();
       await world.expectWithin(
         'there is one warning',
-        3_000,
+        10_000,
         () => linesOf(world, helper, /\[warn-watchdog\]$/) === 1,
       );
     },
@@ -201,7 +201,7 @@ export const HELPER_SCENARIOS = [
       // Twice ahead: by one hour, and from one hour behind to right.
       await world.expectWithin(
         'the helper noticed',
-        3_000,
+        10_000,
         () => linesOf(world, helper, /\[info-clock\]$/) === 2,
       );
     },

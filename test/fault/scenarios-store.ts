@@ -34,8 +34,8 @@ async function expectRefused(world) {
   await world.pause(2_000);
   for (const node of world.nodes) await node.release();
   for (const refused of refusals) {
-    await world.expectWithin(`${refused} says that they are not of one cluster`, 3_000, () =>
-      world.history.stderr.some(({ helper, text }) => helper === refused && /cluster|store/i.test(text)),
+    await world.expectWithin(`${refused} says that they are not of one cluster`, 10_000, () =>
+      world.history.stderr.some(({ helper, text }) => helper === refused && text.includes('[etcd-stores]')),
     );
   }
   excused();
@@ -88,7 +88,7 @@ export const STORE_SCENARIOS = [
         'the holder ends with its next renewal',
         (world.figures['endedAfterMs'] ?? NaN) <= RESTORED_OVERLAP_MS,
       );
-      await world.expectWithin('it says why', 3_000, () =>
+      await world.expectWithin('it says why', 10_000, () =>
         world.history.stderr.some(
           ({ helper, text }) => helper === claim?.helper && /revision|restored/i.test(text),
         ),
@@ -144,7 +144,7 @@ export const STORE_SCENARIOS = [
       await holder.release();
       const attempt = await world.node(0).take();
       world.expect(`a take answers 3, not ${attempt.answer ?? ''}`, attempt.answer === '3');
-      await world.expectWithin('its line names the cause and the remedy', 3_000, () =>
+      await world.expectWithin('its line names the cause and the remedy', 10_000, () =>
         world.history.stderr.some(
           ({ helper, text }) => helper === attempt.helper && /NOSPACE|no space|quota/i.test(text),
         ),

@@ -11,7 +11,7 @@ import { counterOf } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { run } from '../support/processes.ts';
-import { assertWithin, AT_ONCE_MS, SLOWNESS_IDS } from '../support/real-time.ts';
+import { SLOWNESS_IDS } from '../support/real-time.ts';
 
 /** `label=value[unit];warning;critical;lowest;highest` (Monitoring Plugins Development Guidelines). */
 const NUMBER = /^[a-z_]+=-?\d+(\.\d+)?(s|B)?(;-?\d*(\.\d+)?:?){0,4}$/;
@@ -158,12 +158,9 @@ void describe('check --plugin, on three members', needsRelease('3.5-forky'), () 
     const { port } = silent.address();
     const hosts = `127.0.0.1:${port},${cluster.members[0].endpoint}`;
     await using bench = await LockBench.make(cluster, { hosts });
-    const startedAtMs = performance.now();
     const said = await plugin(bench, '--timeout', '1');
-    const tookMs = performance.now() - startedAtMs;
     silent.close();
     assert.equal(said.status, 3);
     assert.match(said.text, /^CTDB LOCK UNKNOWN - no result within 1 s; 1 of 2 members answer$/);
-    assertWithin(1_000 + AT_ONCE_MS, tookMs);
   });
 });

@@ -6,7 +6,7 @@ import { ETCD_RELEASES, EtcdCluster, etcdPackageVersion } from '../support/etcd-
 import { DEFAULT_RELEASE } from '../support/etcd-programs.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { monotonicMs } from '../support/mutex-parent.ts';
-import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
+import { assertWithin } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** The releases beside each other: most of it waits for renewals. */
@@ -46,12 +46,12 @@ void describe('the lock', { concurrency: true }, () => {
         ['a deleted key', (bench) => ['del', '--prefix', bench.directory]],
         ['a revoked lease', (_, lease) => ['lease', 'revoke', lease]],
       ]) {
-        test(`${what} ends the holder at once, and its lease is not left behind [real time]`, async () => {
-          await using bench = await LockBench.make(cluster);
+        test(`${what} ends the holder before its next renewal, and its lease is not left behind`, async () => {
+          await using bench = await LockBench.make(cluster, { lock_ttl: 300, refresh: 200 });
           const holder = await bench.hold();
           const lease = (await bench.key())?.leaseHex ?? '';
           await cluster.etcdctl(end(bench, lease));
-          await holder.endOfFile(AT_ONCE_MS);
+          await holder.endOfFile();
           assert.equal((await holder.exited()).status, 4);
           assert.match(holder.stderr, /^.*\[lost-key\]\n$/);
           assert.deepEqual(await bench.leftovers(), []);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { LockBench } from '../support/lock-bench.ts';
-import { ANSWER_MS, assertWithin, AT_ONCE_MS, HEDGE_MS, RELEASE_MS } from '../support/real-time.ts';
+import { ANSWER_MS, assertWithin, RELEASE_MS } from '../support/real-time.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 
 /** Three members of its own, each behind a relay, and a bench whose helpers know the relays alone. */
@@ -103,7 +103,7 @@ void describe('behind a faulty network, in time [real time]', { concurrency: 2 }
       const { bench, proxies } = scene;
       for (const proxy of proxies.slice(0, blackHoled)) proxy.blackHole();
       const holder = await bench.hold();
-      assertWithin(2 * HEDGE_MS + AT_ONCE_MS, holder.tookMs);
+      assertWithin(ANSWER_MS, holder.tookMs);
       const contender = await bench.run();
       assert.equal(await contender.answer(), '1', contender.stderr);
       await contender.exited();

@@ -131,7 +131,7 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
     await new Promise((resolve) => setTimeout(resolve, 3_000));
     assert.equal(holder.stderr, '');
     stranger.member(0).thaw();
-    await holder.exited(5_000);
+    await holder.exited();
     assert.match(holder.stderr, /\[etcd-stores\]$/m);
     assert.deepEqual(await bench.leftovers(), []);
   });

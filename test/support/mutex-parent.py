@@ -27,6 +27,7 @@ Events, `atMs` on the machine's monotonic clock:
   {"event": "signalled", "id", "atMs"}               a signal was sent to the helper; the time is just before
   {"event": "exit", "id", "status"|"signal", "atMs"}  neither after the SIGTERM of "autoTerm", unless it crashed: that
                                                      signal races with the exit, so a test of the status turns it off
+  "signalled" and "exit" have "waitedMs" too.
 """
 
 import os
@@ -143,9 +144,9 @@ class Helper:
 
     def signal(self, number):
         if not self.exited:
-            signalled_at = now_ms()
+            signalled_at, waited = now_ms(), waited_ms(self.pidfd)
             os.kill(self.pid, number)
-            emit(event="signalled", id=self.id, atMs=signalled_at)
+            emit(event="signalled", id=self.id, atMs=signalled_at, waitedMs=waited)
 
     def kill_between(self):
         if not self.exited:
@@ -171,6 +172,7 @@ class Helper:
             emit(event="stderr", id=self.id, text=text.decode("utf-8", "replace"))
 
     def on_exit(self):
+        waited = waited_ms(self.pidfd)
         if self.between is not None:
             os.waitpid(self.between, 0)  # then the dead helper is a child of this process, the subreaper
         _, status = os.waitpid(self.pid, 0)
@@ -182,11 +184,12 @@ class Helper:
                     handler()
         self.drop(self.pidfd)
         if self.dismissed and (os.WIFEXITED(status) or os.WTERMSIG(status) == signal.SIGTERM):
-            emit(event="exit", id=self.id, atMs=now_ms())
+            how = {}
         elif os.WIFSIGNALED(status):
-            emit(event="exit", id=self.id, signal=signal.Signals(os.WTERMSIG(status)).name, atMs=now_ms())
+            how = {"signal": signal.Signals(os.WTERMSIG(status)).name}
         else:
-            emit(event="exit", id=self.id, status=os.WEXITSTATUS(status), atMs=now_ms())
+            how = {"status": os.WEXITSTATUS(status)}
+        emit(event="exit", id=self.id, atMs=now_ms(), waitedMs=waited, **how)
 
 
 def fill(fd):

@@ -61,6 +61,8 @@ export class Helper {
   stderr = '';
   /** `{ status, signal, atMs }`; undefined while it runs. Every instant here is on the scale of `monotonicMs`. */
   exit;
+  /** The time of the last event of each kind, on a clock that stands still while the helper waits for a processor. */
+  #netMs = {};
   #changed = new EventEmitter();
   #signal;
   #killParent;
@@ -81,13 +83,15 @@ export class Helper {
     return (this.answeredAtMs ?? Infinity) - this.startedAtMs - this.waitedMs;
   }
 
-  /** From the last signal to the exit; infinite before. */
+  /** From the last signal, or else the answer, to the exit, likewise without the wait for a processor; infinite before. */
   get releaseTookMs() {
-    return (this.exit?.atMs ?? Infinity) - this.signalledAtMs;
+    const { byte, signalled = byte, exit = Infinity } = this.#netMs;
+    return exit - signalled;
   }
 
   /** Takes in one event of the parent. */
   accept(event) {
+    this.#netMs[event.event] = event.atMs - event.waitedMs;
     if (event.event === 'byte') {
       this.bytes += event.byte;
       if (this.answeredAtMs === undefined) this.waitedMs = event.waitedMs ?? 0;

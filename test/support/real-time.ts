@@ -27,7 +27,10 @@ export function needRealTime(what) {
     throw new Error(`${what} depends on the machine's speed: add "[real time]" to the name of the test`);
 }
 
-/** Asserts that something took less than `limitMs`. The limit is the product's, with nothing added for the machine. */
+/**
+ * Asserts that something took less than `limitMs`. Either the limit is a deadline of safety, or it is a timer of the helper
+ * and the time leaves out the wait for a processor, as `Helper.tookMs` and `Helper.releaseTookMs` do.
+ */
 export function assertWithin(limitMs, tookMs, facts = '') {
   needRealTime(`A limit of ${limitMs} ms`);
   assert.ok(tookMs < limitMs, `Took ${Math.round(tookMs)} ms, want less than ${limitMs}. ${facts}`);

@@ -43,10 +43,11 @@ it('a member that is cut off from its peers is of no use', () => {
 it('the time for an election after a member came or went is foul for all', () => {
   const weather = new Weather(worldOf(new Set()));
   assert.ok(weather.isCalm);
+  const beforeMs = monotonicMs();
   weather.member('m1', 1);
   const nowMs = monotonicMs();
-  assert.equal(weather.longestFineMs('n1', nowMs, nowMs + 3_000), 0);
-  assert.ok(Math.abs(weather.longestFineMs('n1', nowMs, nowMs + 6_000) - 2_000) < 50);
+  assert.equal(weather.longestFineMs('n1', nowMs, beforeMs + 3_999), 0);
+  assert.equal(Math.round(weather.longestFineMs('n1', nowMs + 4_000, nowMs + 6_000)), 2_000);
   assert.ok(!weather.isCalm);
 });
 
