@@ -104,9 +104,7 @@ void describe('behind a faulty network, in time [real time]', { concurrency: 2 }
       for (const proxy of proxies.slice(0, blackHoled)) proxy.blackHole();
       const holder = await bench.hold();
       assertWithin(ANSWER_MS, holder.tookMs);
-      const contender = await bench.run();
-      assert.equal(await contender.answer(), '1', contender.stderr);
-      await contender.exited();
+      const contender = await bench.contend();
       assert.equal((await holder.release()).status, 0);
       assert.deepEqual(await bench.leftovers(), []);
       assert.deepEqual([holder.stderr, contender.stderr], ['', '']);
