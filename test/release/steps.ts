@@ -116,6 +116,8 @@ export function stepsOf(paths) {
     'CTDB_LOGS=$STEP_DIR npm run test:ctdb --',
     { lane: 'clusters', needs: ['binary', 'ctdb'], uses: ['ctdb'] },
     {
+      // Six helpers start at once, and have to answer within one round of CTDB.
+      'killed-in-recovery': { lane: 'alone' },
       'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
       gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
     },
