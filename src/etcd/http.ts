@@ -3,9 +3,10 @@
  * comes in no chunks: loading Node's own client would cost the helper more than a tenth of its time to acquire.
  */
 import { once } from 'node:events';
-import { connect, isIPv6 } from 'node:net';
+import { connect, isIPv6, type Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
-import { connect as connectSecurely, type ConnectionOptions, TLSSocket } from 'node:tls';
+import { connect as connectSecurely, type ConnectionOptions, type TLSSocket } from 'node:tls';
+import { lookUpForSocket, withNamedZone } from './names.ts';
 
 // A queue of a thousand waiting Python helpers needs less.
 const MOST_CHARACTERS = 262_144;
@@ -37,13 +38,7 @@ export interface HttpResponse {
  * @throws Node's error with its `code`, also when aborted; an `Error` when the response is not HTTP
  */
 export async function httpRequest(request: HttpRequest): Promise<HttpResponse> {
-  const { host, port, tls, signal } = request;
-  const socket = tls === undefined ? connect(port, host) : connectSecurely({ ...tls, host, port });
-  addAbortSignal(signal, socket);
-  if (socket instanceof TLSSocket) {
-    await once(socket, 'secureConnect');
-    request.onSecure?.(socket);
-  }
+  const socket = await open(request);
   socket.write(formatRequest(request));
   let text = '';
   for await (const part of socket.setEncoding('utf8')) {
@@ -51,6 +46,22 @@ export async function httpRequest(request: HttpRequest): Promise<HttpResponse> {
     if (text.length > MOST_CHARACTERS || isComplete(text)) break;
   }
   return parseResponse(text);
+}
+
+async function open({ host, port, tls, signal, onSecure }: HttpRequest): Promise<Socket> {
+  const socket = connect({
+    host: withNamedZone(host),
+    port,
+    lookup: lookUpForSocket,
+    autoSelectFamily: true,
+  });
+  await once(addAbortSignal(signal, socket), 'connect');
+  if (tls === undefined) return socket;
+  // Here `host` is the name that the certificate must have, and `tls` may give another.
+  const secure = connectSecurely({ host, ...tls, socket });
+  await once(addAbortSignal(signal, secure), 'secureConnect');
+  onSecure?.(secure);
+  return secure;
 }
 
 /** On its port for peers, etcd closes a connection only 5 s after the response. */

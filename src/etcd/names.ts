@@ -1,10 +1,10 @@
 /**
- * Finds the addresses of host names for the channels of grpc-js. The library's own resolver forgets them with the
- * channel, and a channel is thrown away as soon as a call fails. Here they are kept for the life of the
+ * Finds the addresses of host names for the channels of grpc-js, and for HTTP. The library's own resolver forgets them
+ * with the channel, and a channel is thrown away as soon as a call fails. Here they are kept for the life of the
  * process, so that a name server that falls silent costs no holder its lock.
  */
 import { promises as dns } from 'node:dns';
-import { isIPv4 } from 'node:net';
+import { isIP, isIPv4, type LookupFunction } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ChannelOptions, experimental, Metadata, status } from '@grpc/grpc-js';
@@ -39,7 +39,7 @@ export function isLookedUp(host: string): boolean {
 }
 
 /** The zone of a link-local address can be the number of an interface, but sockets take its name only. */
-function withNamedZone(address: string): string {
+export function withNamedZone(address: string): string {
   const [bare = '', zone] = address.split('%');
   if (zone === undefined) return address;
   const isMeant = ({ scopeid = 0 }): boolean => String(scopeid) === zone;
@@ -89,6 +89,22 @@ export function lookUp(host: string): Promise<readonly string[]> {
   );
   return answer;
 }
+
+/**
+ * For `net.connect` with `autoSelectFamily`: gives a socket the addresses that the channels use. Node's own look-up would
+ * wait for a thread, behind the questions that a name server leaves open.
+ */
+export const lookUpForSocket: LookupFunction = (host, _, done) => {
+  Promise.resolve(known.get(host) ?? lookUp(host)).then(
+    (addresses) => {
+      const found = addresses.map((address) => ({ address, family: isIP(address) }));
+      done(null, found);
+    },
+    (error: unknown) => {
+      done(error as Error, []);
+    },
+  );
+};
 
 /** Tells one channel the addresses of its host: those that are known at once, and others when they are found. */
 class Resolver implements experimental.Resolver {

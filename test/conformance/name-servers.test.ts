@@ -8,10 +8,9 @@ import { LATEST_RELEASE, needsEtcdOption, releaseThatTakes } from '../support/et
 import { HelperBase } from '../support/helper-base.ts';
 import { startNameServer, testWithOwnNames, withNameServers } from '../support/own-names.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-import { ANSWER_MS, assertWithin, AT_ONCE_MS, HEDGE_MS } from '../support/real-time.ts';
+import { ANSWER_MS, assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
 
-// How long a take waits for an answer of API v2: `LIMIT_MS` in src/etcd/v2-lock.ts.
-const V2_LOOK_MS = 400;
+const NEEDS_V2 = needsEtcdOption('--enable-v2');
 
 testWithOwnNames(import.meta.url, () => {
   let caFile;
@@ -90,37 +89,31 @@ testWithOwnNames(import.meta.url, () => {
     test('that is silent about two of three names: the third does not queue behind them', async (t) => {
       await using dns = await startNameServer();
       for (const name of ['m0.test', 'm1.test']) dns.dropsNames.add(name);
-      // The member that has a name is asked after two hedges.
-      const tookMs = await slowestTake(dns, hostsOf(four));
-      t.diagnostic(`${tookMs.toFixed(0)} ms`);
-      const limitMs = 2 * HEDGE_MS + AT_ONCE_MS;
-      // Known failure, `silent-names` in docs/design/rare-cases.md: the take waits for the silent members twice more, in the
-      // look for the Python helper's lock and in the comparison of the endpoints. A name that queues waits for 2 s or more.
-      if (tookMs >= limitMs) t.diagnostic(`known failure: over ${limitMs} ms`);
-      assertWithin(limitMs + V2_LOOK_MS + HEDGE_MS, tookMs);
+      const helper = await start(dns, { hosts: hostsOf(four) });
+      t.diagnostic(`${helper.tookMs.toFixed(0)} ms`);
+      assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
+      // Each name has a question for IPv4 and one for IPv6. A further one would be the repetition after a timeout.
+      const earlier = dns.asked.slice(0, dns.asked.indexOf('m2.test'));
+      assert.deepEqual(earlier.sort(), ['m0.test', 'm0.test', 'm1.test', 'm1.test']);
     });
 
-    test(
-      "that is silent about names: the Python helper's lock is seen",
-      needsEtcdOption('--enable-v2'),
-      async (t) => {
+    for (const [what, names] of [
+      ['one of three names', ['m0.test', 'm2.test', 'm5.test']],
+      ['two of three names', ['m0.test', 'm1.test', 'm2.test']],
+      ['two of three names that end in a dot', ['m0.test.', 'm1.test.', 'm2.test.']],
+      ['one name, while /etc/hosts has the other without its dot', ['m0.test.', 'm5.test.']],
+    ])
+      test(`that is silent about ${what}: the Python helper's lock is seen`, NEEDS_V2, async () => {
         const release = releaseThatTakes('--enable-v2');
         await using cluster = await EtcdCluster.start({ members: 3, release, args: ['--enable-v2'] });
         const keys = `http://${cluster.member(0).endpoint}/v2/keys/_locks/_ctdb/PYTHON`;
         assert.ok((await fetch(keys, { method: 'POST', body: new URLSearchParams({ value: 'lock_2' }) })).ok);
-        const hosts = hostsOf(cluster).replaceAll('https:', 'http:');
+        const hosts = names.map((name, index) => `${name}:${cluster.member(index).clientPort}`).join();
         await using dns = await startNameServer();
-        const answer = async () =>
-          (await start(dns, { hosts, ca_cert: undefined, netbios_name: 'PYTHON' })).bytes;
-        dns.dropsNames.add('m0.test');
-        assert.equal(await answer(), '1');
-        // Known failure, `python-unseen` in docs/design/rare-cases.md: the look asks for all names anew, and the third queues.
-        dns.dropsNames.add('m1.test');
-        const byte = await answer();
-        if (byte === '0') t.diagnostic('known failure: the lock was taken beside that of the Python helper');
-        else assert.equal(byte, '1');
-      },
-    );
+        for (const name of ['m0.test', 'm1.test']) dns.dropsNames.add(name);
+        const helper = await start(dns, { hosts, ca_cert: undefined, netbios_name: 'PYTHON' });
+        assert.equal(helper.bytes, '1', helper.stderr);
+      });
 
     for (const mood of ['late', 'truncates']) {
       test(`whose mood is "${mood}": 0`, async (t) => {
