@@ -39,7 +39,11 @@ void describe('etcd 3.6', () => {
   test('has no API v2: nothing is found there, and one question is enough', async () => {
     const config = configWith({ endpoints: [endpointFrom(etcd.endpoint)] });
     const clock = makeRealClock();
-    const tools = { clock, log: { warning: (id) => assert.fail(id) } };
+    const tools = {
+      clock,
+      log: { warning: (id) => assert.fail(id) },
+      onUnknown: ({ id }) => assert.fail(id),
+    };
     assert.equal(await lookForV2Lock(config, 'X', tools, clock.now() + 2_000), undefined);
     assert.deepEqual(etcd.pages, ['/v2/keys/_locks/_ctdb/X?quorum=true&recursive=true&sorted=true']);
   });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer as createPlainServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { createServer } from 'node:tls';
@@ -9,12 +10,15 @@ import { lookForV2Lock } from '../../src/etcd/v2-lock.ts';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster, ETCD_RELEASES } from '../support/etcd-cluster.ts';
 import { needsEtcdOption, releaseThatTakes } from '../support/etcd-programs.ts';
+import { FakeClock } from '../support/fake-clock.ts';
+import { HelperBase } from '../support/helper-base.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-import { assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
 import { configWith } from '../support/transport.ts';
 import { waitFor } from '../support/wait.ts';
 
 const DIRECTORY = '/_locks/_ctdb/SMB';
+const HTTP_URLS = '--listen-client-http-urls';
+const UNKNOWN = 'python-unknown';
 
 const clock = makeRealClock();
 
@@ -31,15 +35,30 @@ async function enqueue(etcd, value, ttl) {
   return (await answer.json()).node.key;
 }
 
-/** The key of the lock, and the node that the warning names. */
+/** The key of the lock, and the node that the warning names. Or `UNKNOWN`. */
 const findAt = async (endpoints, wishes = {}, by = clock) => {
   let node;
+  let unknown;
+  const onUnknown = ({ id }) => (unknown = id);
   const log = { warning: (_, text) => ([, node] = /node (\d+)/.exec(text) ?? []) };
   const config = configWith({ endpoints, ...wishes });
-  const found = await lookForV2Lock(config, 'SMB', { clock: by, log }, clock.now() + 2_000);
-  return found && [found.key, node];
+  const found = await lookForV2Lock(config, 'SMB', { clock: by, log, onUnknown }, by.now() + 2_000);
+  return found ? [found.key, node] : unknown;
 };
 const find = (etcd) => findAt(endpointsOf(etcd));
+const onceKnown = (look) =>
+  waitFor('the others have a leader', () => look().then((found) => found !== UNKNOWN && found));
+const STOPPED_CLOCK = { now: () => 0, at: () => () => undefined };
+
+/** A member's stand-in, which calls `answer` with the socket of each request. */
+async function serve(t, answer, tls) {
+  const onSocket = (socket) => socket.on('error', () => undefined).once('data', () => answer(socket));
+  const server = tls ? createServer(tls, onSocket) : createPlainServer(onSocket);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close());
+  return { secure: tls !== undefined, host: '127.0.0.1', port: server.address().port };
+}
+const HELD = 'HTTP/1.0 200 OK\r\nX-Etcd-Cluster-Id: 1\r\n\r\n{"node":{"nodes":[{"key":"k","value":"_2"}]}}';
 
 void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
   void it('is found, with the node that holds it, until it ends [real time]', async () => {
@@ -55,11 +74,9 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
 
     // One member away, one frozen: the third has no majority, so nobody knows.
     await etcd.member(0).stop();
-    assert.deepEqual(await waitFor('the others have a leader', () => find(etcd)), [first, '2']);
+    assert.deepEqual(await onceKnown(() => find(etcd)), [first, '2']);
     etcd.member(1).freeze();
-    const fromMs = clock.now();
-    assert.equal(await find(etcd), undefined);
-    assertWithin(AT_ONCE_MS, clock.now() - fromMs);
+    assert.equal(await find(etcd), UNKNOWN);
     etcd.member(1).thaw();
   });
 
@@ -96,14 +113,20 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
     const login = { username: 'root', password: undefined, passwordFile };
     await etcd.member(1).stop();
     const find = () => findAt(endpointsOf(etcd), { login });
-    assert.deepEqual(await waitFor('the others have a leader', find), [first, '2']);
+    assert.deepEqual(await onceKnown(find), [first, '2']);
+
+    // Without the login API v2 refuses, and API v3 does not.
+    await using base = await HelperBase.make({ hosts: etcd.hosts, netbios_name: 'SMB' });
+    const helper = await base.run({ autoTerm: false });
+    assert.equal(await helper.answer(), '0');
+    await helper.release();
+    assert.match(helper.stderr, /401.*\[python-unknown]$/m);
   });
 
   void it('is not waited for at all where every member says that it has no API v2', async () => {
-    const stopped = { now: () => 0, at: () => () => undefined };
     for (const release of ETCD_RELEASES) {
       await using etcd = await EtcdCluster.start({ release });
-      assert.equal(await findAt(endpointsOf(etcd), {}, stopped), undefined);
+      assert.equal(await findAt(endpointsOf(etcd), {}, STOPPED_CLOCK), undefined);
     }
   });
 
@@ -130,15 +153,49 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     const endpoint = { secure: true, host: '127.0.0.1', port: server.address().port };
-    assert.equal(await findAt([endpoint], { tls: { caFile: authority.certFile } }), undefined);
+    assert.equal(await findAt([endpoint], { tls: { caFile: authority.certFile } }), UNKNOWN);
     await waitFor('the connection is closed', () => open.size === 0);
     server.close();
     // The helper reads 256 KiB. The rest is in the buffers of the sockets.
     assert.ok(sentBytes < 16 * 1024 * 1024, `${sentBytes} bytes`);
   });
 
-  void it('is not there when nobody listens', async () => {
+  void it('is not there on a port that serves only gRPC', needsEtcdOption(HTTP_URLS), async () => {
+    const args = [`${HTTP_URLS}=http://127.0.0.1:0`];
+    await using etcd = await EtcdCluster.start({ release: releaseThatTakes(HTTP_URLS), args });
+    assert.equal(await findAt(endpointsOf(etcd), {}, STOPPED_CLOCK), undefined);
+  });
+
+  void it('is not there when one member has no API v2, and another is silent for 0.4 s', async (t) => {
+    const time = new FakeClock();
+    const without = await serve(t, (socket) => socket.end('HTTP/1.0 404 Not Found\r\n\r\n'));
+    const silent = await serve(t, () => time.advance(400));
+    assert.equal(await findAt([without, silent], {}, time), undefined);
+  });
+
+  for (const [ttlMs, afterMs, expected] of [
+    [9_000, 999, ['k', '2']],
+    [9_000, 1_000, UNKNOWN],
+    [2_000, 400, UNKNOWN],
+  ])
+    void it(`is ${expected === UNKNOWN ? 'unknown' : 'found'} if the answer takes ${afterMs} ms of a TTL of ${ttlMs}`, async (t) => {
+      const time = new FakeClock();
+      const slow = await serve(t, (socket) => time.advance(afterMs).then(() => socket.end(HELD)));
+      assert.deepEqual(await findAt([slow], { ttlMs }, time), expected);
+    });
+
+  void it('is found with a server_name that is an address, and only with the right one', async (t) => {
+    const authority = await Authority.make(await temporaryDirectory('v2'), 'authority');
+    const { certFile, keyFile } = await authority.issue({ names: ['IP:192.0.2.1'] });
+    const files = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
+    const member = await serve(t, (socket) => socket.end(HELD), files);
+    const findAs = (serverName) =>
+      findAt([member], { tls: { caFile: authority.certFile, serverName } }, STOPPED_CLOCK);
+    assert.deepEqual([await findAs('192.0.2.1'), await findAs(undefined)], [['k', '2'], UNKNOWN]);
+  });
+
+  void it('is unknown when nobody listens', async () => {
     const nobody = { secure: false, host: '127.0.0.1', port: 9 };
-    assert.equal(await findAt([nobody]), undefined);
+    assert.equal(await findAt([nobody]), UNKNOWN);
   });
 });

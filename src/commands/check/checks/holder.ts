@@ -3,7 +3,7 @@ import { isRenewalOverdue } from '../../../inspect/lock-view.ts';
 import { sinceRenewalMs } from '../../../lock/contention.ts';
 import { describeContender } from '../../contender.ts';
 import type { Facts } from '../../../inspect/facts.ts';
-import { type Finding, type Findings, ok, problem, warning } from '../finding.ts';
+import { type Finding, type Findings, finding, ok, problem, warning } from '../finding.ts';
 
 export function* checkHolder({ config, view, ownMember, knownNodes }: Facts): Findings {
   if (config === undefined || view === undefined) return;
@@ -50,8 +50,11 @@ export function* checkRenewing({ view, isHolderDead, knownNodes }: Facts): Findi
     yield stalled(`has not renewed its lease for ${sinceRenewalMs(holder.lease, holder.record) / 1_000} s`);
 }
 
-export function* checkPythonLock({ pythonLock }: Facts): Findings {
-  if (pythonLock)
+export function* checkPythonLock({ pythonLock, view }: Facts): Findings {
+  if (pythonLock?.id === 'python-unknown') {
+    // Where etcd shows no lock at all, other findings say why.
+    if (view !== undefined) yield finding('warning', pythonLock);
+  } else if (pythonLock)
     yield warning(
       'python-lock',
       pythonLock.message,

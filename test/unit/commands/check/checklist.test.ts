@@ -168,6 +168,7 @@ const ROWS = [
     /del \$'it\\'s\\u001b'/,
   ],
   ['problem holder-foreign', set({ [`${HOLDER}.record`]: null })],
+  ['warning python-unknown', set({ pythonLock: failure('python-unknown') })],
   ['warning python-lock', set({ pythonLock: failure('warn-python') })],
   ['problem auth-permission', set({ view: undefined, viewFailure: DENIED })],
   ['problem etcd-full', set({ dryRun: { failure: failure('etcd-full') } })],
