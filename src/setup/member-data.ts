@@ -10,7 +10,7 @@ import type { Bundle } from '../bundle/format.ts';
 import { onPath } from './files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from './layout.ts';
 import { readIfPresent } from './plan.ts';
-import { dataDirectoryOf } from './member-files.ts';
+import { dataDirectoryOf, dataPrefixOf } from './member-files.ts';
 
 /** The names in a directory; none if it does not exist. */
 const namesIn = (directory: string): Promise<string[]> =>
@@ -73,9 +73,24 @@ async function isLogOf({ id }: Cluster, wal: string): Promise<boolean> {
   return (await file.read(Buffer.alloc(128))).buffer.includes(Buffer.from([...field, Number(rest)]));
 }
 
+/** The settings of the last `join` say whose data this machine has, also where local.env has moved it. */
+async function refuseClone(bundle: Bundle): Promise<void> {
+  const prefix = dataPrefixOf(bundle.cluster);
+  const joined = variableIn(await readIfPresent(FILES.settings), 'ETCD_DATA_DIR') ?? '';
+  if (!joined.startsWith(prefix) || joined === dataDirectoryOf(bundle)) return;
+  const { data, wal } = await findDataPlace(joined);
+  if (await hasLog(wal))
+    throw new SetupError(
+      'join-other-data',
+      `${quote(data)} holds the data of this cluster's member at ${joined.slice(prefix.length)}, and the bundle is for ${bundle.node.address}`,
+      'if this machine is a clone of that node, or has a new address, run ctdb_etcd_lock leave here, and repeat join',
+    );
+}
+
 /** @throws {SetupError} when the node has data that the member must not start on, or would not find */
 export async function checkDataPlace(bundle: Bundle): Promise<DataPlace> {
   const standard = dataDirectoryOf(bundle);
+  await refuseClone(bundle);
   const place = await findDataPlace(standard);
   const { data, wal } = place;
   const inTheWay = (path: string): SetupError =>

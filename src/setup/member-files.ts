@@ -20,9 +20,11 @@ export interface Bootstrap {
   readonly peers: readonly string[];
 }
 
+/** What the data directories of all members begin with. The member's address follows. */
+export const dataPrefixOf = ({ id }: Cluster): string => `${STATE_DIRECTORY}/${clusterIdText(id)}-`;
+
 /** The name says whose data it is, so a member never starts on that of another node or cluster. */
-export const dataDirectoryOf = ({ cluster, node }: Place): string =>
-  `${STATE_DIRECTORY}/${clusterIdText(cluster.id)}-${node.address}`;
+export const dataDirectoryOf = ({ cluster, node }: Place): string => dataPrefixOf(cluster) + node.address;
 
 export const unitText = (program: EtcdProgram): string => `${HEADER}
 [Unit]

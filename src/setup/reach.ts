@@ -1,6 +1,7 @@
-/** What the members say to this node's client certificate, and whether a port is open. */
+/** What the members say to this node's client certificate, whether a port is open, and whose an address is. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { errorText, systemReason } from '../base/errors.ts';
 import { callGateway, countKeys, gatewayAt, type GatewayMember, PROBE_TIMEOUT_MS } from '../etcd/gateway.ts';
 
@@ -45,3 +46,9 @@ export function probePort(address: string, port: number): Promise<'open' | 'clos
     )
     .finally(() => socket.destroy());
 }
+
+/** Only the interfaces that are up count. */
+export const isOwnAddress = (address: string): boolean =>
+  Object.values(networkInterfaces())
+    .flat()
+    .some((one) => one?.address === address);

@@ -45,6 +45,35 @@ async function assertNoSecondHistory(nodes) {
 }
 
 describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 }, () => {
+  for (const [where, settings] of [
+    ['in its usual place', ''],
+    ['that local.env has moved', 'ETCD_DATA_DIR=/var/lib/ctdb-etcd-moved'],
+  ])
+    test(`a clone with data ${where} joins after leave, which spares the original`, async () => {
+      using site = await makeSite();
+      const two = THREE.slice(0, 2);
+      const [fs1, clone] = await addNodes(site, two);
+      await site.init(two[0]);
+      await fs1.run(`mkdir /etc/ctdb-etcd; echo ${settings} >/etc/ctdb-etcd/local.env; ${fs1.join}`);
+      await fs1.untilServing();
+      await fs1.stopMember();
+      const disk = `${site.directory}/disk.tar`;
+      await fs1.run(`tar -cSPf ${disk} /etc/{ctdb*,passwd,group,systemd/system/ctdb*} /var/lib/ctdb-etcd*`);
+      await clone.run(`tar -xPf ${disk}; rm ${disk}`);
+      await Promise.all([fs1.startMember(), clone.startMember()]);
+      await fs1.untilServing();
+      await site.init(...two);
+      assert.match(await assertRefused(clone, 'join-other-data'), /ctdb_etcd_lock leave/);
+
+      const left = await clone.try('ctdb_etcd_lock leave --force');
+      assert.deepEqual([left.status, left.stderr], [0, '']);
+      assert.doesNotMatch(left.stdout, /,retired/);
+      assert.deepEqual((await listOn(fs1)).members, ['fs1']);
+      await clone.run(clone.join);
+      await untilServing([fs1, clone]);
+      assert.deepEqual((await listOn(fs1)).members, ['fs1', 'fs2']);
+    });
+
   test('three start one cluster, and one that has lost its data comes back only as a new member', async () => {
     using site = await makeSite();
     await site.init(...THREE);

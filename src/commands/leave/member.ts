@@ -9,7 +9,7 @@ import { onPath, syncDirectory } from '../../setup/files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { asidePrefixOf, findDataPlace, partsOf, variableIn } from '../../setup/member-data.ts';
 import { type Plan, readIfPresent } from '../../setup/plan.ts';
-import { listMembers } from '../../setup/reach.ts';
+import { isOwnAddress, listMembers } from '../../setup/reach.ts';
 import { readUnit } from '../../setup/systemd.ts';
 import type { CommandContext } from '../context.ts';
 
@@ -57,6 +57,14 @@ async function hasMounts(): Promise<boolean> {
 /** Says what becomes of the other members without this one. */
 async function reportQuorum(plan: Plan): Promise<void> {
   const own = /^ETCD_ADVERTISE_CLIENT_URLS=(.+)$/m.exec(await textOf(FILES.settings))?.[1];
+  const address = /\/\/\[?(.+?)\]?:\d+$/.exec(own ?? '')?.[1];
+  // The member cannot run without its address, so the others lose nothing here.
+  if (address !== undefined && !isOwnAddress(address)) {
+    plan.next.push(
+      `the member at ${address} stays in etcd, and this machine does not have that address: if it is a clone, leave the original as it is, and run join with this machine's bundle`,
+    );
+    return;
+  }
   const known = /ETCDCTL_ENDPOINTS='(.*?)'/.exec(await textOf(FILES.etcdctl))?.[1]?.split(',') ?? [];
   const credentials = { ca: await textOf(FILES.ca), client: await textOf(FILES.client) };
   // The others know best: the files here are as old as the last `join`, and a removed member is told nothing more.
