@@ -44,7 +44,11 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.equal(refused.status, 2);
     assert.match(refused.stderr, /\[leave-running\]/);
 
+    const early = await node.try(`${LEAVE} --dry-run --force`);
     const dry = await node.try(`rm /run/reclock; ${LEAVE} --dry-run`);
+    const stepsOf = ({ stdout }) => stdout.replaceAll(/\d{10}/g, 'TIME');
+    assert.deepEqual([early.status, stepsOf(early)], [0, stepsOf(dry)]);
+    assert.match(early.stderr, /\[leave-running\]/);
     assert.match(dry.stderr, /\[leave-quorum\]/);
     assert.equal((await node.try(LEAVE)).status, 1);
     assert.equal((await node.try(`echo n | script -qec '${LEAVE}' /dev/null`)).status, 1);

@@ -30,8 +30,10 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
     out.write('This node has not joined, nothing to change\n');
     return 0;
   }
-  await refuseRunningCtdb(journal, context.run);
+  const refusal = await findRunningCtdb(journal, context.run);
+  if (refusal !== undefined && !options['dry-run']) throw refusal;
   const plan = await makePlan(journal, options.shared, context);
+  if (refusal !== undefined) plan.warnings.push(refusal);
 
   const isAsking = !options.force && !options['dry-run'];
   if (options['dry-run'] || isAsking) await plan.apply(true, out, interrupted);
@@ -39,7 +41,8 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   if (options['dry-run']) return 0;
   if (isAsking) {
     if (!(await confirm({ question: 'Take these steps?', refusal: 'Nothing changed' }, context))) return 1;
-    await refuseRunningCtdb(journal, context.run);
+    const lateRefusal = await findRunningCtdb(journal, context.run);
+    if (lateRefusal !== undefined) throw lateRefusal;
   }
   // One that was inferred depends on backups, which the steps remove.
   await saveJournal(journal);
@@ -51,17 +54,22 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   return 0;
 }
 
-async function refuseRunningCtdb({ clusterId, files }: Journal, run: RunCommand): Promise<void> {
+/** The refusal, if CTDB may be running with this lock. */
+async function findRunningCtdb(
+  { clusterId, files }: Journal,
+  run: RunCommand,
+): Promise<SetupError | undefined> {
   const running = await readRunningLock(run);
-  if (running === 'down') return;
-  const remedy = 'stop it on this node; to go back to another lock, stop it on all nodes';
-  if (running.lock === undefined) throw new SetupError('leave-running', running.doubt, remedy);
+  if (running === 'down') return undefined;
+  const remedy = 'stop it on this node before you leave; to go back to another lock, stop it on all nodes';
+  if (running.lock === undefined) return new SetupError('leave-running', running.doubt, remedy);
   const parsed = parseLockString(running.lock);
-  if (parsed.kind !== 'helper') return;
+  if (parsed.kind !== 'helper') return undefined;
   // A lock string without an ID leads to this etcd once `join` has written the helper's file.
   const id = parsed.choice.given.clusterId;
   if (clusterId === '' || (id === undefined ? files.etcd !== undefined : id === clusterId))
-    throw new SetupError('leave-running', 'CTDB is running with this lock', remedy);
+    return new SetupError('leave-running', 'CTDB is running with this lock', remedy);
+  return undefined;
 }
 
 async function makePlan(journal: Journal, takesShared: boolean, context: CommandContext): Promise<Plan> {
