@@ -1,14 +1,13 @@
 /** The shares whose sessions keep acknowledged writes in their own memory. */
 import { existsSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
-import { errorText } from '../base/errors.ts';
 import { FileError, readFileInTime } from '../base/read-file.ts';
 
 export interface ShareFacts {
   /** `share` is `global` for the default of all shares. */
   readonly caching: readonly { readonly share: string; readonly cephConf: string }[];
-  /** Why there may be more. A clause. */
-  readonly unknown?: string | undefined;
+  /** Why there may be more. */
+  readonly unknown?: { readonly source: 'testparm' | 'ceph.conf'; readonly clause: string } | undefined;
 }
 
 // testparm waits for CTDB when smb.conf includes the registry.
@@ -35,21 +34,20 @@ export function isCacheOff(cephConf: string, user: string): boolean {
 export async function inspectShares(run: RunCommand): Promise<ShareFacts> {
   const outcome = await run('sh', ['-c', TESTPARM_SCRIPT], TIMEOUT_MS);
   if (outcome.kind === 'missing') return { caching: [] }; // no Samba here
-  if (outcome.kind !== 'exited')
-    return {
-      caching: [],
-      unknown: outcome.kind === 'timeout' ? 'testparm does not answer' : 'testparm fails',
-    };
+  // What testparm prints is left out: several lines, of which the first do not have the cause.
+  const clause = outcome.kind === 'timeout' ? 'testparm does not answer' : 'testparm fails';
+  const failed: ShareFacts = { caching: [], unknown: { source: 'testparm', clause } };
+  if (outcome.kind !== 'exited') return failed;
   if (outcome.code !== 0) {
     const smbConf = /^Load smb config files from (.+)/m.exec(outcome.stderr)?.[1];
     const hasNoSamba = smbConf !== undefined && !existsSync(smbConf);
-    return { caching: [], unknown: hasNoSamba ? undefined : `testparm fails: ${errorText(outcome.stderr)}` };
+    return hasNoSamba ? { caching: [] } : failed;
   }
   const shares = new Map<string, Map<string, string>>();
   for (const [, share = '', name = '', value = ''] of outcome.stdout.matchAll(/^\[(.*)\]\t(.*?) = ?(.*)/gm))
     shares.set(share, (shares.get(share) ?? new Map<string, string>()).set(name, value));
 
-  let unknown: string | undefined;
+  let unknown: ShareFacts['unknown'];
   const found = await Promise.all(
     [...shares].map(async ([share, own]) => {
       const valueOf = (name: string): string | undefined => own.get(name) ?? shares.get('global')?.get(name);
@@ -66,7 +64,7 @@ export async function inspectShares(run: RunCommand): Promise<ShareFacts> {
       } catch (error) {
         if (!(error instanceof FileError)) throw error;
         if (error.why === 'absent') return [{ share, cephConf }];
-        unknown = `cannot read ${cephConf}: ${error.message}`;
+        unknown = { source: 'ceph.conf', clause: `cannot read ${cephConf}: ${error.message}` };
         return [];
       }
     }),

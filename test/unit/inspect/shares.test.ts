@@ -33,3 +33,9 @@ for (const [name, outcome, isUnknown] of [
     const { caching, unknown } = await inspectShares(async () => outcome);
     assert.deepEqual([caching, unknown !== undefined], [[], isUnknown]);
   });
+
+test('the errors of testparm are not quoted', async () =>
+  assert.doesNotMatch(
+    JSON.stringify(await inspectShares(async () => exited(1, 'db_open failed'))),
+    /db_open/,
+  ));

@@ -29,7 +29,9 @@ const SHORT_PROBES = { keepalive_time: 5, keepalive_intvl: 1, keepalive_probes: 
 const database = (megabytes) => ({ largestDatabase: { name: 'locking.tdb', bytes: megabytes * 1e6 } });
 const LOOP = { recoveryLoop: { at: 'noon', giveUpMs: 6_000, command: 'the command' } };
 const CEPH = { shares: { caching: [{ share: 'data', cephConf: '/c.conf' }] } };
-const HANGS = { shares: { caching: [], unknown: 'testparm hangs' } };
+const HANGS = { shares: { caching: [], unknown: { source: 'testparm', clause: 'testparm hangs' } } };
+const UNREADABLE = { shares: { caching: [], unknown: { source: 'ceph.conf', clause: 'denied' } } };
+const stopped = (isThisNode) => ({ roles: [{ pnn: 0, isThisNode, isStopped: true, isInactive: true }] });
 const SLOW = { ttlMs: 300_000, refreshMs: 30_000 };
 const FENCED = { fenced: { cause: 'fence-ctdbd', reason: 'it hangs', since: 'noon' } };
 
@@ -81,6 +83,10 @@ for (const [changes, ids, text = /^/] of [
   [{ risks: CEPH }, 'samba-ceph-cache', /\[data\].*\/c.conf/],
   [{ risks: HANGS }, 'samba-unknown', /testparm hangs/],
   [{ risks: HANGS, ctdb: { daemon: { state: 'stopped' } } }, ''],
+  [{ risks: HANGS, ctdb: stopped(true) }, 'ctdb-node-down'],
+  [{ risks: HANGS, ctdb: stopped(false) }, 'ctdb-node-down samba-unknown'],
+  [{ risks: HANGS, report: FENCED }, 'ctdb-fenced'],
+  [{ risks: UNREADABLE }, 'samba-unknown', /denied(?!.*testparm)/],
 
   [{ report: FENCED }, 'ctdb-fenced', /noon.*it hangs.*fence-ctdbd/],
   [{ report: { unread: 'denied' }, ctdb: { fence: { state: 'running', pid: 7 } } }, 'fence-unknown'],
