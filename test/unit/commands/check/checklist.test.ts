@@ -264,7 +264,11 @@ const ROWS = [
   ['note fence-off', set({ 'config.fence': false, 'ctdb.fence': { state: 'running', pid: 7 } })],
   ['note fence-pending', set({ 'ctdb.fence': { state: 'pending' } })],
   ['warning fence-absent', set({ 'ctdb.fence': { state: 'absent' } })],
-  ['warning fence-blind', set({ 'config.fence': true, 'ctdb.fenceBlindness': 'why' }), /why.*SYS_PTRACE/],
+  [
+    'warning fence-blind',
+    set({ 'config.fence': true, 'ctdb.fenceBlindness': 'why' }),
+    /why.*SYS_PTRACE.*accept_warnings/,
+  ],
   ['warning fence-blind', set({ 'config.fence': true, fenceReport: { sight: { blind: 'why' } } }), /why/],
   [
     'note fence-off',
