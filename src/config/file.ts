@@ -158,7 +158,11 @@ export class ConfigFile {
       );
     if (key.needs?.some((one) => this.#entries.has(one)) === false) {
       const remedy = `set it (in quotes if it starts with "#"), or remove ${name}`;
-      throw this.refuse(name, `${key.needs.join(' or ')} as well`, 'conf-partner', remedy);
+      throw this.#error(line, {
+        id: 'conf-partner',
+        message: `${name} needs ${key.needs.join(' or ')}`,
+        remedy,
+      });
     }
     // Clusters may be running with such a name, so it is not refused.
     const mark = key.tells === 'lock' && !isQuoted ? /[#;=]/.exec(value)?.[0] : undefined;

@@ -80,13 +80,9 @@ export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configF
   const { verbosity, given } = choice;
   const endpoints = endpointsIn(file);
   const tlsKey = TLS_KEYS.find((key) => file.has(key));
-  if (tlsKey !== undefined && endpoints.length > 0 && endpoints.every(({ secure }) => !secure))
-    throw file.refuse(
-      tlsKey,
-      'a host that uses TLS',
-      'conf-tls',
-      'write "protocol = https", and no http:// before the hosts',
-    );
+  const isPlain = endpoints.length > 0 && endpoints.every(({ secure }) => !secure);
+  const useTls = 'write "protocol = https", and no http:// before the hosts';
+  if (tlsKey !== undefined && isPlain) throw file.refuse(tlsKey, 'a host that uses TLS', 'conf-tls', useTls);
   const username = file.get('username');
   const config: Config = {
     ...file.fields(),
@@ -117,7 +113,13 @@ export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configF
       'no hosts, so the helper uses 127.0.0.1:2379 on this node',
       'set hosts, the same on all nodes',
     );
-  if (config.tls.insecureSkipVerify)
+  if (config.tls.insecureSkipVerify && isPlain)
+    file.warn(
+      'warn-verify',
+      'insecure_skip_verify has no effect, because no host uses TLS',
+      `remove it; to encrypt, set ca_cert, ${useTls}`,
+    );
+  else if (config.tls.insecureSkipVerify)
     file.warn(
       'warn-verify',
       'insecure_skip_verify is on, so anyone on the network can impersonate etcd',

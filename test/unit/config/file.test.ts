@@ -93,3 +93,16 @@ test('accept_warnings takes identifiers, also in the brackets of a message', () 
     'warn-key',
     'x',
   ]));
+
+test('a key without its partner names both, and does not blame its value', () => {
+  const { id, message } = configErrorOf('username = ctdb');
+  assert.equal(id, 'conf-partner');
+  assert.match(message, /username.*password_file/);
+  assert.doesNotMatch(message, /not shown/);
+});
+
+test('insecure_skip_verify asks for protocol = https where ca_cert alone would be refused', () => {
+  const remedyOf = (hosts) => configOf(`hosts = ${hosts}\ninsecure_skip_verify = yes`).warnings[0].remedy;
+  assert.match(remedyOf('a'), /protocol = https/);
+  assert.doesNotMatch(remedyOf('https://a'), /protocol = https/);
+});
