@@ -96,7 +96,7 @@ export function stepsAfter(before: Outline, after: Omit<Cluster, 'caFingerprint'
   return [
     ...steps,
     'one member a step: finish this on all nodes before you change the list again',
-    'if the cluster has never run, these bundles cannot start it: run init with a new directory',
+    'these bundles are for a running cluster; to correct the list before the first start, run init with a new directory',
   ];
 }
 

@@ -84,11 +84,7 @@ function howToSet(wanted: string | undefined, { conf: { text, option, lock } }: 
 function noLock({ conf: { path, text, option }, complaints = [] }: CtdbFacts, remedy: string): Finding {
   const without = 'and runs without a cluster lock';
   if (!/^[^#;\n]*(?:(?:cluster|recovery)[\s_]*lock|ctdb_etcd_lock)/im.test(text))
-    return warning(
-      'ctdb-unset',
-      `"${path}" is not migrated yet: it sets no ${option}, and CTDB would run without one`,
-      remedy,
-    );
+    return warning('ctdb-unset', `"${path}" sets no ${option}, and CTDB would run without one`, remedy);
   if (text.startsWith('\ufeff'))
     return problem(
       'ctdb-mark',

@@ -206,7 +206,7 @@ const ROWS = [
   ['note ctdb-none', lock('', { 'ctdb.conf.unread': { why: 'absent' } }), new RegExp(`${LOCK_STRING}$`)],
   ['note ctdb-unseen', lock('', { 'ctdb.conf.unread': { why: 'forbidden' } })],
   ['problem ctdb-refused', lock('', { 'ctdb.conf.refused': 'invalid value' })],
-  ['warning ctdb-unset', lock('', { 'ctdb.conf.text': '# cluster lock = x' })],
+  ['warning ctdb-unset', lock('', { 'ctdb.conf.text': '# cluster lock = x' }), /^(?!.*migrat).*cluster lock/],
   ['problem ctdb-mark', lock('', { 'ctdb.conf.text': '\ufeff[cluster]\ncluster lock = x' })],
   ['problem ctdb-dropped', lock('', { 'ctdb.conf.text': '[cluster\ncluster lock = x' })],
   ['problem ctdb-ignored', lock('', { 'ctdb.conf.text': '[cluster]\ncluster_lock = x' })],
