@@ -156,7 +156,11 @@ export const RULE_MUTATIONS = [
     find: `if (others.length === 0) return;`,
     replace: `if (others.length < Infinity) return;`,
     also: [
-      { file: 'src/lock/others.ts', find: `isCalm ? ROUND_MS : SOON_MS`, replace: `isCalm ? 1e9 : 1e9` },
+      {
+        file: 'src/lock/others-watch.ts',
+        find: `isCalm ? ROUND_MS : SOON_MS`,
+        replace: `isCalm ? 1e9 : 1e9`,
+      },
     ],
     within: 5_000,
     only: TWO_HOLDERS,
