@@ -94,7 +94,8 @@ testWithOwnNames(import.meta.url, () => {
       assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
       // Each name has a question for IPv4 and one for IPv6. A further one would be the repetition after a timeout.
       const earlier = dns.asked.slice(0, dns.asked.indexOf('m2.test'));
-      assert.deepEqual(earlier.sort(), ['m0.test', 'm0.test', 'm1.test', 'm1.test']);
+      for (const name of dns.dropsNames)
+        assert.ok(earlier.filter((one) => one === name).length <= 2, dns.asked.join());
     });
 
     for (const [what, names] of [

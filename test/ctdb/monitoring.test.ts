@@ -70,6 +70,16 @@ void describe('a follower in the fast profile', () => {
     assert.doesNotMatch((await resize('-600M')).join(), /large\.tdb/);
   });
 
+  void it("is not warned that testparm cannot read Samba's registry while it is stopped", async (t) => {
+    const script = `printf '[global]\\nclustering = yes\\ninclude = registry\\n' >/tmp/smb.conf
+      ctdb stop; SMB_CONF_PATH=/tmp/smb.conf ${HELPER} check --json; ctdb continue`;
+    const { stdout } = await node.run('sh', ['-c', script], 90_000);
+    await bed.ctdb.allOk();
+    const found = JSON.parse(stdout).results.find(({ id }) => id === 'samba-unknown');
+    t.diagnostic(found?.text ?? stdout);
+    assert.equal(found?.verdict, 'note');
+  });
+
   void it('is shown as fenced while its ctdbd hangs, and no longer when it is back', async () => {
     const metrics = () => say('status', '--openmetrics');
     assert.match(await metrics(), /^ctdb_etcd_lock_fenced 0$/m);

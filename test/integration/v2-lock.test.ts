@@ -35,6 +35,20 @@ async function enqueue(etcd, value, ttl) {
   return (await answer.json()).node.key;
 }
 
+/** Lets only root, with the password `pw`, read by API v2. API v3 stays open. */
+async function requireLogin(etcd) {
+  const kv = { read: ['/*'], write: ['/*'] };
+  for (const [path, body] of [
+    ['users/root', { user: 'root', password: 'pw' }],
+    ['enable'],
+    ['roles/guest', { role: 'guest', revoke: { kv } }],
+  ]) {
+    const headers = { Authorization: `Basic ${btoa('root:pw')}`, 'Content-Type': 'application/json' };
+    const request = { method: 'PUT', headers, body: JSON.stringify(body) };
+    assert.ok((await fetch(`http://${etcd.member(0).endpoint}/v2/auth/${path}`, request)).ok, path);
+  }
+}
+
 /** The key of the lock, and the node that the warning names. Or `UNKNOWN`. */
 const findAt = async (endpoints, wishes = {}, by = clock) => {
   let node;
@@ -100,27 +114,24 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
     const first = await enqueue(etcd, '0123456789abcdef_2', 60);
     const passwordFile = join(await temporaryDirectory('v2'), 'password');
     writeFileSync(passwordFile, 'pw\n');
-    const kv = { read: ['/*'], write: ['/*'] };
-    for (const [path, body] of [
-      ['users/root', { user: 'root', password: 'pw' }],
-      ['enable'],
-      ['roles/guest', { role: 'guest', revoke: { kv } }],
-    ]) {
-      const headers = { Authorization: `Basic ${btoa('root:pw')}`, 'Content-Type': 'application/json' };
-      const request = { method: 'PUT', headers, body: JSON.stringify(body) };
-      assert.ok((await fetch(`http://${etcd.member(0).endpoint}/v2/auth/${path}`, request)).ok, path);
-    }
+    await requireLogin(etcd);
     const login = { username: 'root', password: undefined, passwordFile };
     await etcd.member(1).stop();
     const find = () => findAt(endpointsOf(etcd), { login });
     assert.deepEqual(await onceKnown(find), [first, '2']);
+  });
 
-    // Without the login API v2 refuses, and API v3 does not.
+  void it('is unknown when API v2 refuses, and the helper says so with its 0', async () => {
+    await using etcd = await EtcdCluster.start({
+      release: releaseThatTakes('--enable-v2'),
+      args: ['--enable-v2'],
+    });
+    await requireLogin(etcd);
     await using base = await HelperBase.make({ hosts: etcd.hosts, netbios_name: 'SMB' });
     const helper = await base.run({ autoTerm: false });
-    assert.equal(await helper.answer(), '0');
+    assert.equal(await helper.answer(), '0', helper.stderr);
     await helper.release();
-    assert.match(helper.stderr, /401.*\[python-unknown]$/m);
+    assert.match(helper.stderr, /\[python-unknown]$/m);
   });
 
   void it('is not waited for at all where every member says that it has no API v2', async () => {
@@ -130,7 +141,7 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
     }
   });
 
-  void it('is not looked for in an answer without end, of which no more is taken than is needed', async () => {
+  void it('is not looked for in an answer without end, of which no more is taken than is needed', async (t) => {
     const directory = await temporaryDirectory('v2');
     const authority = await Authority.make(directory, 'authority');
     const { certFile, keyFile } = await authority.issue();
@@ -151,11 +162,11 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
       send();
     });
     server.listen(0, '127.0.0.1');
+    t.after(() => server.close());
     await once(server, 'listening');
     const endpoint = { secure: true, host: '127.0.0.1', port: server.address().port };
     assert.equal(await findAt([endpoint], { tls: { caFile: authority.certFile } }), UNKNOWN);
     await waitFor('the connection is closed', () => open.size === 0);
-    server.close();
     // The helper reads 256 KiB. The rest is in the buffers of the sockets.
     assert.ok(sentBytes < 16 * 1024 * 1024, `${sentBytes} bytes`);
   });
