@@ -179,9 +179,9 @@ export const COMMANDS = {
     operand: { name: 'NODE', repeats: true, optional: true },
     exitStatus: '0 the bundles were written, 2 refused or failed',
     examples: [
-      'init --name FILES --out cluster-keys a=10.0.0.1 b=10.0.0.2 c=10.0.0.3',
-      'init --out cluster-keys     # renew the certificates',
-      'init --out cluster-keys a=10.0.0.1,retired b=10.0.0.2 c=10.0.0.3',
+      'init --name FILES --out DIR a=10.0.0.1 b=10.0.0.2 c=10.0.0.3',
+      'init --out DIR     # renew the certificates',
+      'init --out DIR a=10.0.0.1,retired b=10.0.0.2 c=10.0.0.3',
     ],
   },
   join: {
