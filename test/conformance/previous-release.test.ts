@@ -116,7 +116,11 @@ function compareWith(release) {
 
   test('no JSON field, metric or label has gone, and the exit statuses are the same', async () => {
     await using bench = await newBench();
-    const bin = await bench.script('ctdb', 'case "$*" in *leader | *pnn) echo 5 ;; *) exit 1 ;; esac');
+    // Without a pid of ctdbd, the commands would show the fence of any other test on this machine.
+    const bin = await bench.script(
+      'ctdb',
+      'case "$*" in *leader | *pnn | *getpid) echo 5 ;; *) exit 1 ;; esac',
+    );
     const env = { ...bench.environment, PATH: `${bin}:/usr/bin:/bin` };
     const compareJson = async (command) =>
       assertNoneGone(
@@ -133,7 +137,7 @@ function compareWith(release) {
     // The metrics of the fence are there only beside a ctdbd, and one of them only while the node is fenced.
     await using ctdbd = await FakeCtdbd.start({});
     const fenced = { cause: 'fence-no-etcd', reason: 'etcd is silent', since: '2026-01-01T00:00:00.000Z' };
-    await writeFenceReport(ctdbd.process.pid, { fenced });
+    await writeFenceReport(ctdbd.process.pid, { fenced, sight: {} });
     await bench.script(
       'ctdb',
       `case "$*" in *getpid) echo ${ctdbd.process.pid} ;; *leader | *pnn) echo 5 ;; *) exit 1 ;; esac`,

@@ -96,7 +96,7 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3
     assert.deepEqual(await filesOf(node), bare);
   });
 
-  for (const release of [undefined, RELEASE_1_3, PREVIOUS])
+  for (const release of [undefined, RELEASE_1_3, RELEASE_1_4, PREVIOUS])
     test(
       `gives back the keys and the drop-in of a site${release ? `, also after release ${release.version}` : ''}`,
       { skip: release?.lacking },

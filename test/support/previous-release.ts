@@ -65,6 +65,7 @@ export const RELEASES = [
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  new Release('1.5.0', '818db5f17e7c4efda3f307003a5dc5b043e0a8da'),
 ];
 
 /** The latest of them. */
