@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # Boots a root file system as a container, in a control group of its own. SIGTERM shuts it down.
 #
-# Usage: boot.sh NAME ROOT CGROUP
+# Usage: NODES_LOGS=DIR boot.sh NAME ROOT CGROUP
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
 name=$1 root=$2 cgroup=$3
 
-mkdir -p "$cgroup"
+# The journal outlives the machine.
+journal=$NODES_LOGS/${root##*/ctdb-etcd-lock-}
+mkdir -p "$cgroup" "$journal"
 echo $$ >"$cgroup/cgroup.procs"
 
 # The systemd-nspawn of a test root, so that the machine needs no systemd.
@@ -15,4 +17,5 @@ libraries=$tools/lib/$(uname -m)-linux-gnu
 export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
 exec "$libraries"/ld-linux-*.so.? --library-path "$libraries:$libraries/systemd" "$tools/bin/systemd-nspawn" \
   --boot --directory="$root" --machine="$name" --register=no --keep-unit --console=pipe --link-journal=no \
+  --bind="$journal:/var/log/journal" \
   --resolv-conf=off --capability=CAP_IPC_LOCK,CAP_NET_ADMIN --network-namespace-path="/run/netns/$name"

@@ -5,7 +5,8 @@
 # Usage: [DEB=FILE] test/systemd/run.sh [--short] [--OPTION=OF-node-test…] [TEST-FILE…]
 #   DEB      the package to test; without it, one is built
 #   --short  only the first scene: from bare nodes to a healthy cluster on Debian 12
-# Each run has its own network and control group, so several can go side by side.
+# Each run has its own network and control group, so several can go side by side. One that fails keeps the journals
+# of its nodes in .cache/systemd/logs.
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
@@ -31,7 +32,22 @@ fi
 unified=$(findmnt --first-only --noheadings --types cgroup2 --output TARGET) || fail 'the tests with systemd need cgroup v2'
 cgroup=$(sed -n 's/^0:://p' /proc/self/cgroup)/ctdb-etcd-lock-$$
 mkdir "$unified$cgroup"
-trap 'find "$unified$cgroup" -type d -delete' EXIT
+export NODES_LOGS
+NODES_LOGS=$cache/systemd/logs/$(date +%Y%m%d-%H%M%S)-$$
+mkdir -p "$NODES_LOGS"
+
+# As text, by the journalctl of a test root, so that the machine needs no systemd.
+keep_logs() {
+  local tools=$cache/systemd/trixie/usr libraries journal
+  libraries=$tools/lib/$(uname -m)-linux-gnu
+  for journal in "$NODES_LOGS"/*/; do
+    "$libraries"/ld-linux-*.so.? --library-path "$libraries:$libraries/systemd" "$tools/bin/journalctl" \
+      --directory "$journal" --output short-precise >"${journal%/}.log" && rm -r "$journal"
+  done
+  echo "The logs of the nodes are in $NODES_LOGS"
+}
+shopt -s nullglob
+trap 'if [ $? -eq 0 ]; then rm -r "$NODES_LOGS"; else keep_logs; fi; find "$unified$cgroup" -type d -delete' EXIT
 
 # The PID namespace takes the nodes with it when the tests are interrupted. The files name their nodes alike, so they run
 # one after the other. With the "exit", bash stays PID 1 and reaps orphans, without which a node cannot end.
