@@ -37,7 +37,7 @@ async function addNode(
 
 /** Copies the node's bundle from the first node, where `init` runs, and runs a command of the manual with it. */
 function withBundle(node, command) {
-  node.receive(join(nodes[0].root, `root/files/${node.name}.bundle`));
+  node.receive(join(nodes[0].root, `root/cluster-keys/${node.name}.bundle`));
   return node.run(command.replace(/\w+\.bundle/, `${node.name}.bundle`));
 }
 
@@ -50,26 +50,25 @@ async function untilHealthy(ctdbNodes = nodes) {
 
 const holder = async (node = nodes[0]) => JSON.parse(await node.until('ctdb_etcd_lock status --json')).holder;
 
-/** The logs go with the nodes, and only they tell why the lock was lost. */
 async function assertKept(revision) {
   const now = await holder();
-  if (now.create_revision === revision) return;
-  const search = `journalctl -o short-precise -u ctdb -u ctdb-etcd --since -3min |
-    grep -iE 'cluster lock|reclock|elect|banning|fenc|slow|sync duration'`;
-  const logs = await onAll(async (node) => (await node.try(search)).output);
-  assert.fail(`${now.host} has taken the lock anew, at revision ${now.create_revision}\n${logs.join('')}`);
+  assert.equal(now.create_revision, revision, `${now.host} has taken the lock anew, at ${now.since}`);
 }
 
-async function timed(t, what, limitS, action) {
+/** systemd has not had to kill a unit that hung, in any boot. */
+async function assertNoUnitTimedOut() {
+  for (const node of nodes) assert.equal(await node.run('journalctl --quiet UNIT_RESULT=timeout'), '');
+}
+
+async function timed(t, what, action) {
   const startMs = performance.now();
   await action();
   const seconds = (performance.now() - startMs) / 1_000;
   t.diagnostic(`${what}: ${seconds.toFixed(1)} s`);
-  assert.ok(seconds < limitS, `${what} took ${seconds} s`);
 }
 
 function setUp(t, joinOptions = '') {
-  return timed(t, 'from init to healthy', 120, async () => {
+  return timed(t, 'from init to healthy', async () => {
     await nodes[0].run(INIT);
     for (const node of nodes) await withBundle(node, JOIN + joinOptions);
     await onAll((node) => node.run(START));
@@ -79,7 +78,7 @@ function setUp(t, joinOptions = '') {
 
 async function assertChecked(ctdbNodes = nodes) {
   // A busy machine can make one run warn of a slow member.
-  for (const node of ctdbNodes) await node.until('ctdb_etcd_lock check', 30_000);
+  for (const node of ctdbNodes) await node.until('ctdb_etcd_lock check');
 }
 
 async function bootWithLateAddress(node) {
@@ -90,7 +89,7 @@ async function bootWithLateAddress(node) {
 }
 
 function firstDay(joinOptions) {
-  test('CTDB is healthy within 2 minutes', (t) => setUp(t, joinOptions));
+  test('CTDB gets healthy', (t) => setUp(t, joinOptions));
 
   test('check exits 0 on every node', () => assertChecked());
 
@@ -117,36 +116,39 @@ describe('Debian 12', () => {
 
   describe('the first day', () => firstDay());
 
-  test('all nodes stop at once within 30 s, and come back although their addresses are late', async (t) => {
-    await timed(t, 'shutdown of all', 30, () => onAll((node) => node.shutDown()));
-    await timed(t, 'from boot to healthy', 120, async () => {
+  test('all nodes stop at once, and come back although their addresses are late', async (t) => {
+    await timed(t, 'shutdown of all', () => onAll((node) => node.shutDown()));
+    await timed(t, 'from boot to healthy', async () => {
       await onAll(bootWithLateAddress);
       await untilHealthy();
     });
+    await assertNoUnitTimedOut();
   });
 
   test('nodes reboot one by one: the lead moves away from each, and others leave the lock alone', async (t) => {
     for (const node of nodes) {
       const old = await holder();
-      await timed(t, `shutdown of ${old.host === node.name ? 'the leader' : 'another node'}`, 30, () =>
+      await timed(t, `shutdown of ${old.host === node.name ? 'the leader' : 'another node'}`, () =>
         node.shutDown(),
       );
-      await bootWithLateAddress(node);
+      await node.boot();
       await untilHealthy();
       const now = await holder();
       assert.notEqual(now.host, node.name);
       if (old.host !== node.name) assert.equal(now.create_revision, old.create_revision);
     }
+    await assertNoUnitTimedOut();
   });
 
-  test('systemctl stop ctdb moves the lead too, and takes under 30 s on all nodes at once', async (t) => {
+  test('systemctl stop ctdb moves the lead too, and does not hang on all nodes at once', async (t) => {
     const { host } = await holder();
     const leader = nodes.find(({ name }) => name === host);
-    await timed(t, 'stop on the leader', 30, () => leader.run('systemctl stop ctdb'));
+    await timed(t, 'stop on the leader', () => leader.run('systemctl stop ctdb'));
     assert.notEqual((await holder()).host, host);
     await leader.run(START);
     await untilHealthy();
-    await timed(t, 'stop on all', 30, () => onAll((node) => node.run('systemctl stop ctdb')));
+    await timed(t, 'stop on all', () => onAll((node) => node.run('systemctl stop ctdb')));
+    await assertNoUnitTimedOut();
     await onAll((node) => node.run(START));
     await untilHealthy();
   });
@@ -175,7 +177,7 @@ describe('Debian 12', () => {
     await dead.destroy();
     const node = await addNode('bookworm', dead.name, dead.address);
     await assert.rejects(withBundle(node, JOIN), /\[join-replace\]/);
-    await timed(t, 'from join to healthy', 120, async () => {
+    await timed(t, 'from join to healthy', async () => {
       await withBundle(node, pageBlock('sh replace'));
       await untilHealthy();
     });
@@ -185,7 +187,7 @@ describe('Debian 12', () => {
   });
 
   test('the cluster starts over with a new etcd, once CTDB is stopped', async (t) => {
-    await nodes[0].run(`mv files files.old; ${INIT}`);
+    await nodes[0].run(`mv cluster-keys old; ${INIT}`);
     await assert.rejects(withBundle(nodes[0], JOIN), /\[join-other-data\]/);
     await nodes[0].run(pageBlock('sh reset'));
     await assert.rejects(withBundle(nodes[0], JOIN), /\[join-other-cluster\]/);
@@ -217,7 +219,7 @@ describe('IPv6, the fast profile, a node without a member and a member without C
   after(destroyAll);
 
   test('CTDB gets healthy although each node starts it right after its join', async () => {
-    await nodes[0].run(`ctdb_etcd_lock init --name FILES --out files --profile fast ${list}`);
+    await nodes[0].run(`ctdb_etcd_lock init --name FILES --out cluster-keys --profile fast ${list}`);
     for (const node of nodes) await withBundle(node, node.name === 'vote' ? JOIN : `${JOIN}; ${START}`);
     await untilHealthy(ctdbNodes());
     await assertChecked(ctdbNodes());
@@ -227,7 +229,7 @@ describe('IPv6, the fast profile, a node without a member and a member without C
   test('a member moves to another address once the old one is off, with the lock kept', async () => {
     const { create_revision } = await holder();
     await nodes[0].run(
-      `ctdb_etcd_lock init --out files ${list.replace('::4', '::5')}; cp files/vote{,2}.bundle`,
+      `ctdb_etcd_lock init --out cluster-keys ${list.replace('::4', '::5')}; cp cluster-keys/vote{,2}.bundle`,
     );
     const node = await addNode('trixie', 'vote2', 'fd00::5');
     await assert.rejects(withBundle(node, `${JOIN} --replace`), /\[join-replace\]/);

@@ -1,20 +1,24 @@
 // How long clients wait when systemd stops CTDB on the leader, or all its processes are killed there. It prints the rows for
-// docs/reference/pauses.md; TRIALS says how many of each.
+// docs/reference/pauses.md; TRIALS says how many of each. The times are not judged, only whether CTDB has waited for its
+// leader timeout.
 import assert from 'node:assert/strict';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Clients } from '../ctdb/support/clients.ts';
+import { LEADER_TIMEOUT } from '../ctdb/support/log.ts';
 import { median, range } from '../ctdb/support/pauses-table.ts';
 import { built, DEB } from '../package/built.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
-import { Machine } from './machine.ts';
+import { firstLoggedAtMs, Machine, WAIT_MS } from './machine.ts';
 
 const TRIALS = Number(process.env.TRIALS ?? 1);
 const PUBLIC_ADDRESSES = ['10.0.0.101', '10.0.0.102', '10.0.0.103'];
 const INSTALL = 'apt-get install --yes --no-install-recommends';
+/** Any line of the drop-in's `release --dead`, which a shell starts. */
+const DROP_IN_OUTPUT = / sh\[\d+\]: /;
 
 const SMB_CONF = `[global]
   clustering = yes
@@ -48,13 +52,20 @@ describe('failover under systemd', () => {
     waitFor(
       'all clients write',
       () => clients.saw(Date.now() - 1_500, Date.now()).every(({ pauseS }) => pauseS < 1),
-      { withinMs: 120_000, everyMs: 250 },
+      { withinMs: WAIT_MS, everyMs: 250 },
     );
 
   async function untilHealthy() {
     for (const node of nodes) await node.until('ctdb -T 5 nodestatus all; ctdb -T 5 status | grep NORMAL');
     await clients?.calm();
     return nodes[Number(await nodes[0].until('ctdb -T 5 leader'))];
+  }
+
+  /** Whether one of these nodes ran into CTDB's leader timeout before one of them had the lock. */
+  async function hasWaitedForTimeout(survivors, sinceMs) {
+    const takenMs = await firstLoggedAtMs(survivors, /^Took cluster lock/, sinceMs);
+    const timeouts = await Promise.all(survivors.map((node) => node.loggedAtMs(LEADER_TIMEOUT, sinceMs)));
+    return timeouts.flat().some((atMs) => atMs < takenMs);
   }
 
   /** Runs a command that ends CTDB on a node, and starts CTDB again when the others serve all clients. */
@@ -75,15 +86,21 @@ describe('failover under systemd', () => {
     const pauseS = Math.max(...clients.saw(fromMs, Date.now()).map((one) => one.pauseS));
     clients.compare();
     const journal = await node.run(`journalctl --quiet --since @${Math.floor(fromMs / 1_000)} --unit ctdb`);
+    const hasWaited = role === 'leader' && (await hasWaitedForTimeout(others, fromMs));
     await node.until('systemctl restart ctdb');
-    return { tookS, pauseS, journal };
+    return { tookS, pauseS, journal, hasWaited };
   }
 
   async function trials(role, script) {
     const results = [];
     while (results.length < TRIALS) results.push(await measure(role, script));
     const each = (name) => results.map((result) => result[name]);
-    return { tookS: each('tookS'), pauseS: each('pauseS'), journals: each('journal') };
+    return {
+      tookS: each('tookS'),
+      pauseS: each('pauseS'),
+      journals: each('journal'),
+      timeouts: each('hasWaited').filter(Boolean).length,
+    };
   }
 
   const KILL = 'systemctl kill --signal SIGKILL ctdb';
@@ -140,21 +157,25 @@ describe('failover under systemd', () => {
     await Promise.all([client, ...nodes].map((machine) => machine.destroy()));
   });
 
-  test('systemctl stop ctdb takes at most 3 s longer on the leader than on another node', async (t) => {
+  test('after systemctl stop ctdb on the leader, CTDB does not wait for its leader timeout', async (t) => {
     const leader = await trials('leader', 'systemctl stop ctdb');
     const other = await trials('other', 'systemctl stop ctdb');
     t.diagnostic(
       `systemctl stop ctdb: takes ${range(leader.tookS)} on the leader and ${range(other.tookS)} on another node; ` +
         `clients wait ${range(leader.pauseS)} and ${range(other.pauseS)}`,
     );
-    assert.ok(median(leader.tookS) < median(other.tookS) + 3);
-    for (const journal of leader.journals) assert.doesNotMatch(journal, /Nobody holds|Nothing released/);
+    assert.equal(leader.timeouts, 0);
+    for (const journal of leader.journals) assert.doesNotMatch(journal, DROP_IN_OUTPUT);
   });
 
   test("the drop-in frees the lock when all of CTDB's processes are killed", async (t) => {
-    const { pauseS, journals } = await trials('leader', KILL);
+    const { pauseS, journals, timeouts } = await trials('leader', KILL);
     t.diagnostic(`all of CTDB's processes are killed: clients wait ${range((killed.pauseS = pauseS))}`);
-    for (const journal of journals) assert.match(journal, /Released: deleted/);
+    for (const journal of journals) {
+      assert.match(journal, DROP_IN_OUTPUT);
+      assert.match(journal, /Released: deleted/);
+    }
+    assert.equal(timeouts, 0);
   });
 
   test('with the unit of 1.3.0, all nodes stop at once and no handover fails', async () => {
@@ -168,17 +189,17 @@ describe('failover under systemd', () => {
     assert.doesNotMatch(journals, /handover-failed/);
   });
 
-  test('the same kill with a lock file takes longer', async (t) => {
+  test('after the same kill with a lock file, CTDB waits for its leader timeout', async (t) => {
     await onAll(`systemctl stop ctdb
       sed -i 's|^\\s*cluster lock.*|\\tcluster lock = /srv/lock|' /etc/ctdb/ctdb.conf
       rm /etc/systemd/system/ctdb.service.d/handover.conf
       systemctl daemon-reload`);
     await onAll('systemctl start ctdb');
-    const { pauseS } = await trials('leader', KILL);
+    const { pauseS, timeouts } = await trials('leader', KILL);
     const ratio = median(killed.pauseS) / median(pauseS);
     t.diagnostic(
       `the same with a lock file: clients wait ${range(pauseS)}; ratio of the medians ${ratio.toFixed(2)}`,
     );
-    assert.ok(ratio < 1, String(ratio));
+    assert.equal(timeouts, TRIALS);
   });
 });

@@ -6,6 +6,7 @@ import { RELEASE_1_2 } from '../support/previous-release.ts';
 import { runChecked } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
+import { WAIT_MS } from './machine.ts';
 import { listOf, Site } from './site.ts';
 
 const JOIN = 'ctdb_etcd_lock join fs1.bundle';
@@ -23,7 +24,7 @@ async function complains(t, node, ...ids) {
     );
     return [...new Set(found.map(({ id }) => id))].sort().join() === ids.toSorted().join();
   };
-  const isMatch = await waitFor('check', matches, { withinMs: 75_000, everyMs: 2_000 }).then(
+  const isMatch = await waitFor('check', matches, { withinMs: WAIT_MS, everyMs: 2_000 }).then(
     () => true,
     () => false,
   );
@@ -44,10 +45,7 @@ async function whileRefused(node, witness, action) {
     );
   await node.run('systemctl start ctdb');
   try {
-    await witness.until(
-      `[ $(ss -Htn state time-wait dst ${node.address} sport :4379 | wc -l) -ge 50 ]`,
-      20_000,
-    );
+    await witness.until(`[ $(ss -Htn state time-wait dst ${node.address} sport :4379 | wc -l) -ge 50 ]`);
   } finally {
     await rule('--append');
   }

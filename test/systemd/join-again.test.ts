@@ -1,4 +1,4 @@
-// Nodes that the previous release has joined, with real systemd and CTDB: the next `join`, two mistakes, and `leave`.
+// Nodes that release 1.3 has joined, with real systemd and CTDB: the next `join`, two mistakes, and `leave`.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -40,6 +40,7 @@ describe('nodes of release 1.3', { skip: RELEASE_1_3.lacking }, () => {
     const holder = async () => JSON.parse(await nodes[0].until('ctdb_etcd_lock status --json')).holder;
     const { create_revision } = await holder();
     for (const node of nodes) {
+      await node.run('systemctl is-active ctdb-etcd-handover');
       assert.match(await joinOn(node), /^Next: systemctl restart ctdb-etcd/m);
       assert.equal((await node.try('systemctl is-active ctdb-etcd-handover')).output, 'inactive\n');
     }

@@ -3,16 +3,15 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
-import { despiteFalseLongRecovery, listOf, setUp, Site } from './site.ts';
+import { listOf, setUp, Site } from './site.ts';
 import { Writer } from './writer.ts';
 
 const namesOf = ({ nodes }) => nodes.map(({ name }) => name).sort();
 
-/** Follows a recipe. Afterwards every node is a member, the lock has moved only if its node has gone, and a new node serves. */
+/** Follows a recipe. Afterwards every node is a member, and a new node serves. Only a handover or its node's end moves the lock. */
 async function change(t, site, recipe, subject, list) {
   const [old, startMs] = [await site.state(site.nodes[0]), performance.now()];
-  await site.follow(recipe, subject, list);
-  const now = await site.state();
+  const now = await site.follow(recipe, subject, list);
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(0);
   t.diagnostic(`${recipe}: ${seconds} s to ${JSON.stringify(now)}`);
   const lock = site.node(old.holder) === undefined ? now : old;
@@ -28,7 +27,7 @@ describe('while a client writes', () => {
 
   before(async () => {
     site = await Site.create('trixie', 5, await temporaryDirectory('storage'));
-    await setUp(site, 1);
+    await setUp(site, listOf(1));
     writer = await Writer.start(site);
   });
   after(() => site.destroyAll());
@@ -42,13 +41,15 @@ describe('while a client writes', () => {
 
   test('a node whose CTDB still runs is not retired', async () => {
     const old = await site.state();
-    await site.init(`ctdb_etcd_lock init --out files ${listOf(5, 'fs1').join(' ')}`);
+    await site.init(`ctdb_etcd_lock init --out cluster-keys ${listOf(5, 'fs1').join(' ')}`);
     await assert.rejects(site.runOn(site.node('fs2'), 'ctdb_etcd_lock join fs2.bundle'), /\[join-retired\]/);
     assert.deepEqual(await site.state(), old);
   });
 
-  test('the leader is retired alive', (t) =>
-    writer.during(t, () => change(t, site, 'retire', site.node('fs1'), listOf(5, 'fs1'))));
+  test('the leader is retired alive', async (t) => {
+    await site.node('fs1').run('ctdb_etcd_lock handover --to fs1');
+    await writer.during(t, () => change(t, site, 'retire', site.node('fs1'), listOf(5, 'fs1')));
+  });
 
   test('a dead node is retired, with the lock kept', (t) =>
     writer.during(t, async () => {
@@ -68,7 +69,7 @@ describe('while a client writes', () => {
 describe('a hardware refresh', () => {
   let site;
   before(async () =>
-    setUp((site = await Site.create('bookworm', 6, await temporaryDirectory('storage'))), 3),
+    setUp((site = await Site.create('bookworm', 6, await temporaryDirectory('storage'))), listOf(3)),
   );
   after(() => site.destroyAll());
 
@@ -91,26 +92,26 @@ describe('a hardware refresh', () => {
     await site.fromEach('well');
   });
 
-  test('all nodes stop, and start again', async (t) => {
+  test('all nodes stop, and start again', async () => {
     await site.fromEach('stop-all', site.nodes.slice(-1));
     for (const node of site.nodes) await node.run('! pgrep -x "ctdbd|smbd"');
-    await despiteFalseLongRecovery(t, site.nodes, async () => {
-      await Promise.all(site.nodes.map((node) => node.run('systemctl start ctdb')));
-      await site.fromEach('well');
-    });
+    await Promise.all(site.nodes.map((node) => node.run('systemctl start ctdb')));
+    await site.fromEach('well');
     await site.writeThrough(site.nodes[0]);
   });
 });
 
 describe('after a disaster', () => {
   let site;
-  before(async () => setUp((site = await Site.create('trixie', 3, await temporaryDirectory('storage'))), 3));
+  before(async () =>
+    setUp((site = await Site.create('trixie', 3, await temporaryDirectory('storage'))), listOf(3)),
+  );
   after(() => site.destroyAll());
 
   test('a dead node is replaced, and serves', async () => {
     await site.destroy(site.node('fs3'));
     const node = await site.prepare(3);
-    await site.init('ctdb_etcd_lock init --out files');
+    await site.init('ctdb_etcd_lock init --out cluster-keys');
     await site.runOn(node, pageBlock('sh replace'));
     await site.fromEach('well');
     await site.writeThrough(node);

@@ -7,7 +7,9 @@ import { childrenOf, run, runChecked, spawnTied, temporaryDirectory } from '../s
 import { waitFor } from '../support/wait.ts';
 
 const ROOTS = join(import.meta.dirname, '../../.cache/systemd');
-const PATIENCE = { withinMs: 360_000, everyMs: 250 };
+const PATIENCE = { withinMs: 900_000, everyMs: 250 };
+/** How long a test waits for a fact: enough on a busy machine, but too short to sit out CTDB's ban of 300 s. */
+export const WAIT_MS = 240_000;
 
 const ip = (words) => runChecked('ip', words.split(' '));
 
@@ -96,18 +98,34 @@ export class Machine {
   }
 
   /** Repeats commands until they succeed. */
-  async until(script, withinMs = 120_000) {
+  async until(script) {
     let last;
     const succeeds = async () => (last = await this.try(script)).status === 0;
-    await waitFor(script, succeeds, { withinMs, everyMs: 1_000 }).catch(async (error) => {
-      const { output } = await this.try('for u in ctdb ctdb-etcd; do journalctl -n 30 -u $u; done');
-      assert.fail(`${this.name}: ${error.message}\n${last.output}\n${output}`);
+    await waitFor(script, succeeds, { withinMs: WAIT_MS, everyMs: 1_000 }).catch((error) => {
+      assert.fail(`${this.name}: ${error.message}\n${last.output}`);
     });
     return last.output;
+  }
+
+  /** The times of the journal's messages that match, since then. All machines have one clock. */
+  async loggedAtMs(pattern, sinceMs = 0) {
+    const lines = await this.run(`journalctl --quiet --output short-unix --since @${sinceMs / 1_000}`);
+    return [...lines.matchAll(/^([\d.]+) \S+ \S+: (.*)/gm)]
+      .filter(([, , message]) => pattern.test(message))
+      .map(([, seconds]) => seconds * 1_000);
   }
 
   /** Copies a file into /root. */
   receive(file) {
     copyFileSync(file, join(this.root, 'root', basename(file)));
   }
+}
+
+/** Waits until one of the machines has logged such a message since then, and resolves to the time of the first. */
+export function firstLoggedAtMs(machines, pattern, sinceMs) {
+  const first = async () => {
+    const times = await Promise.all(machines.map((machine) => machine.loggedAtMs(pattern, sinceMs)));
+    return times.flat().sort((a, b) => a - b)[0];
+  };
+  return waitFor(`a journal has ${pattern}`, first, { withinMs: WAIT_MS, everyMs: 1_000 });
 }

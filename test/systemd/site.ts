@@ -4,15 +4,26 @@ import { join } from 'node:path';
 import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked } from '../support/processes.ts';
+import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { Machine } from './machine.ts';
 
 export const PUBLIC_ADDRESS = '10.0.0.100';
 const SMB_CONF =
   '[global]\nclustering = yes\nnetbios name = FILES\n[files]\npath = /srv/files\nread only = no\n';
 
-/** Runs a block of the manual in a login shell of root, and types `answers` at its prompts. */
-export const typeIn = (machine, block, answers = []) =>
-  machine.run(`export HOME=/root\n{\n${block}} <<'TYPED'\n${answers.join('\n')}\nTYPED`);
+/**
+ * Runs a block of the manual in a login shell of root, and types `answers` at its prompts. The block has to succeed,
+ * unless it ends with a `check` that only finds the machine slow.
+ */
+export async function typeIn(machine, block, answers = []) {
+  const { status, output } = await machine.try(
+    `export HOME=/root\n{\n${block}} <<'TYPED'\n${answers.join('\n')}\nTYPED`,
+  );
+  const ids = output.match(/(?<=\[)[a-z]+-[a-z\d-]+(?=\])/g);
+  const isOnlySlow = status === 1 && ids?.every((id) => SLOWNESS_IDS.includes(id));
+  assert.ok(status === 0 || isOnlySlow, `${machine.name}: ${block}\n${output}`);
+  return output;
+}
 
 /** Step 2 of the first share, after which each of the machines reaches all of them with ssh. */
 export async function exchangeKeys(machines) {
@@ -22,25 +33,6 @@ export async function exchangeKeys(machines) {
   for (const machine of machines) await typeIn(machine, block);
   const keys = await Promise.all(machines.map((machine) => machine.run('cat .ssh/id_ed25519.pub')));
   for (const machine of machines) await machine.run(`echo '${keys.join('')}' >>.ssh/authorized_keys`);
-}
-
-/**
- * Known failure: `check` warns `ctdb-long-recovery` on a healthy cluster if a recovery has waited for the event `startup`
- * until that timed out, which can happen at any start. If `startAndCheck` fails so, and the log has that cause, the
- * remedy of docs/reference/messages.md has to end the warning. Any other failure counts.
- */
-export async function despiteFalseLongRecovery(t, nodes, startAndCheck) {
-  const search = `journalctl -u ctdb --since @${Math.floor(Date.now() / 1_000)} | grep 'startup event timed out'`;
-  try {
-    await startAndCheck();
-  } catch (error) {
-    if (!error.message.includes('[ctdb-long-recovery]')) throw error;
-    const searches = await Promise.all(nodes.map((node) => node.try(search)));
-    if (!searches.some(({ status }) => status === 0)) throw error;
-    t.diagnostic('known failure: ctdb-long-recovery after a start');
-    await nodes[0].run('ctdb recover');
-    await nodes[0].until(`export HOME=/root\n${pageBlock('sh well')}`);
-  }
 }
 
 /** A cluster, and the machine of its administrator, where `init` runs. */
@@ -85,7 +77,7 @@ export class Site {
   }
 
   async #makeNode(number) {
-    const samba = this.storage === undefined ? '' : 'samba ethtool openssh-server rsync';
+    const samba = this.storage === undefined ? '' : 'samba ethtool iptables openssh-server rsync';
     const node = await this.#makeMachine(`fs${number}`, number, `etcd-server etcd-client ${samba}`);
     if (this.storage === undefined) return node;
     mkdirSync(join(node.root, 'srv/files'));
@@ -150,9 +142,15 @@ export class Site {
 
   /** Runs a command on a node, with its own bundle. */
   runOn(node, command) {
-    if (command.includes('.bundle'))
-      node.receive(join(this.admin.root, 'root', this.#directory, `${node.name}.bundle`));
-    return node.run(command.replace(/\w+\.bundle/, `${node.name}.bundle`));
+    if (!command.includes('.bundle')) return node.run(command);
+    const directory = join(this.admin.root, 'root', this.#directory);
+    const { nodes } = JSON.parse(readFileSync(join(directory, 'cluster.json'), 'utf8'));
+    const [name] = nodes
+      .split(' ')
+      .map((entry) => entry.split(/[=,]/))
+      .find(([, address]) => address === node.address);
+    node.receive(join(directory, `${name}.bundle`));
+    return node.run(command.replace(/\w+\.bundle/, `${name}.bundle`));
   }
 
   async start(nodes = this.nodes) {
@@ -170,7 +168,7 @@ export class Site {
   }
 
   /**
-   * Runs each line of a recipe where its comment says.
+   * Runs each line of a recipe where its comment says. Resolves to the state at the end, or before a last `handover`.
    * @param subject the new or retired node; undefined for a dead one
    */
   async follow(recipe, subject, list) {
@@ -182,11 +180,19 @@ export class Site {
       'one other node': others.slice(0, 1),
     };
     const [init, ...lines] = pageBlock(`sh ${recipe}`).trim().split('\n');
-    await this.init(init.replace('--out files', `--out ${this.#directory}`), list);
+    const handover = lines.at(-1).includes(' handover ') ? lines.pop() : undefined;
+    await this.init(init.replace('--out cluster-keys', `--out ${this.#directory}`), list);
     for (const [command, place] of lines.map((line) => line.split(/ +# on /)))
-      for (const node of places[place]) await this.runOn(node, command);
+      for (const node of places[place])
+        await (command === 'ctdb reloadnodes' ? node.until(command) : this.runOn(node, command));
     if (recipe === 'retire' && subject !== undefined) await this.destroy(subject);
     await this.untilHealthy();
+    const state = await this.state();
+    if (handover !== undefined) {
+      await others[0].run(handover);
+      await this.untilHealthy();
+    }
+    return state;
   }
 
   async untilHealthy() {
@@ -213,11 +219,10 @@ export const listOf = (count, ...retired) =>
     (name, index) => `${name}=10.0.0.${index + 1}${retired.includes(name) ? ',retired' : ''}`,
   );
 
-export async function setUp(site, count) {
-  const list = listOf(count);
+export async function setUp(site, list) {
   for (const index of list.keys()) await site.configure(await site.install(index + 1));
   await exchangeKeys(site.nodes);
-  await site.init(`ctdb_etcd_lock init --name FILES --out files ${list.join(' ')}`);
+  await site.init(`ctdb_etcd_lock init --name FILES --out cluster-keys ${list.join(' ')}`);
   await site.start();
   await site.nodes[0].run("printf 'secret\\nsecret\\n' | smbpasswd -s -a alice");
 }

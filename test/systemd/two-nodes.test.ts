@@ -34,7 +34,7 @@ describe('two nodes and a third member', () => {
   test('after they have joined with a wrong list, they leave and join with the right one', async () => {
     await typeIn(fs2, pageBlock('sh vote-join').replace(/(fs1=\S+) (fs2=\S+)/, '$2 $1'));
     for (const machine of machines) await machine.run('ctdb_etcd_lock leave --force');
-    await fs2.run('rm -r files');
+    await fs2.run('rm -r cluster-keys');
     await follow(fs2, 'vote-join');
     await follow(fs2, 'share-start');
     assert.equal(await fs1.run('ctdb pnn'), '0\n');

@@ -5,15 +5,23 @@ import { createHash } from 'node:crypto';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { FENCED, GIVEN_UP } from '../ctdb/support/log.ts';
 import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
+import { firstLoggedAtMs } from './machine.ts';
 import { PUBLIC_ADDRESS, setUp, Site, typeIn } from './site.ts';
 import { Writer } from './writer.ts';
 
 const UPGRADE = pageBlock('sh upgrade');
-const DOWNGRADE_1_3 = UPGRADE.replace(/^.* join .*\n/m, () => pageBlock('sh downgrade-1.3'));
+const CHANGELOG = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8');
+const DOWNGRADE_1_3 = UPGRADE.replace(
+  /^.* join .*/m,
+  () => /^```sh downgrade-1\.3\n(.*)/m.exec(CHANGELOG)[1],
+);
+// No node has its host name here, and one has that of another.
+const LIST = ['nas-a=10.0.0.1', 'nas.b=10.0.0.2', 'fs1=10.0.0.3'];
 // Without the backups that `join` keeps.
 const UNITS = 'cd /etc/systemd/system; grep -r --exclude "*~" . ctdb* | sort';
 
@@ -38,14 +46,6 @@ async function checksumOfProgramIn(deb) {
   return createHash('sha256').update(program).digest('hex');
 }
 
-/** The time of the first such line since then. All machines have one clock. */
-async function firstLoggedAtS(node, pattern, sinceS) {
-  const { output } = await node.try(
-    `journalctl --quiet --output short-unix --since @${sinceS} --grep '${pattern}'`,
-  );
-  return output === '' ? Infinity : parseFloat(output);
-}
-
 // So that a mount below a machine's root appears in the running machine.
 before(() => runChecked('mount', ['--make-shared', '/run']));
 
@@ -59,10 +59,12 @@ for (const [release, debian, downgrade] of [
     before(async () => {
       oldDeb = await packageOf(release);
       site = await Site.create(debian, 3, await temporaryDirectory('storage'), oldDeb);
-      await setUp(site, 3);
+      await setUp(site, LIST);
       await site.nodes[0].until('ctdb nodestatus all');
       for (const { root } of site.nodes)
-        cpSync(join(site.admin.root, 'root/files'), join(root, 'root/files'), { recursive: true });
+        cpSync(join(site.admin.root, 'root/cluster-keys'), join(root, 'root/cluster-keys'), {
+          recursive: true,
+        });
       oldUnits = await site.nodes[0].run(UNITS);
       writer = await Writer.start(site);
     });
@@ -78,9 +80,9 @@ for (const [release, debian, downgrade] of [
     /** Afterwards all nodes run the program of that package, and serve. */
     async function install(t, deb, block, workplace) {
       const leader = site.node((await site.state()).holder);
-      const startS = Math.floor(Date.now() / 1_000);
+      const startMs = Date.now();
       await follow(t, deb, block, workplace);
-      t.diagnostic(`${Math.round(Date.now() / 1_000 - startS)} s for three nodes`);
+      t.diagnostic(`${Math.round((Date.now() - startMs) / 1_000)} s for three nodes`);
 
       const checksum = await checksumOfProgramIn(deb);
       for (const node of site.nodes) {
@@ -90,11 +92,9 @@ for (const [release, debian, downgrade] of [
       }
 
       const others = site.nodes.filter((node) => node !== leader);
-      const takenS = await Promise.all(
-        others.map((node) => firstLoggedAtS(node, 'Took cluster lock', startS)),
-      );
-      const stoppingS = await firstLoggedAtS(leader, '^Stopping ctdb', startS);
-      assert.ok(Math.min(...takenS) < stoppingS, 'the lead has moved before the leader stops');
+      const takenMs = await firstLoggedAtMs(others, /Took cluster lock/, startMs);
+      const stoppingMs = await firstLoggedAtMs([leader], /^Stopping ctdb/, startMs);
+      assert.ok(takenMs < stoppingMs, 'the lead has moved before the leader stops');
     }
 
     test('serves on when it is half upgraded, and the old node leads and is cut off', async (t) => {
@@ -105,16 +105,15 @@ for (const [release, debian, downgrade] of [
       await fs2.run(`ctdb moveip ${PUBLIC_ADDRESS} 2`);
       await old.until(`ip address show to ${PUBLIC_ADDRESS} | grep .`);
 
-      const cutS = Math.floor(Date.now() / 1_000);
+      const cutMs = Date.now();
       await writer.during(t, async () => {
         await runChecked('ip', ['link', 'set', old.name, 'nomaster']);
         await fs1.until(`ctdb -T 5 ip | grep -x '${PUBLIC_ADDRESS} [01]'`);
       });
-      const stoppedS = await firstLoggedAtS(old, 'Fencing this node', cutS);
-      const givenUpS = await Promise.all([fs1, fs2].map((node) => firstLoggedAtS(node, 'dead count', cutS)));
-      assert.ok(stoppedS < Math.min(...givenUpS), 'the old node has stopped before the others gave it up');
-      for (const node of [fs1, fs2])
-        assert.equal(await firstLoggedAtS(node, 'Fencing this node', cutS), Infinity, node.name);
+      const stoppedMs = await firstLoggedAtMs([old], FENCED, cutMs);
+      const givenUpMs = await firstLoggedAtMs([fs1, fs2], GIVEN_UP, cutMs);
+      assert.ok(stoppedMs < givenUpMs, 'the old node has stopped before the others gave it up');
+      for (const node of [fs1, fs2]) assert.deepEqual(await node.loggedAtMs(FENCED, cutMs), [], node.name);
 
       await runChecked('ip', ['link', 'set', old.name, 'master', 'hub']);
       await site.untilHealthy();
@@ -124,7 +123,7 @@ for (const [release, debian, downgrade] of [
     test('is upgraded', (t) => install(t, newDeb(), UPGRADE, site.node('fs2')));
 
     test('is downgraded, with bundles of this release, and has its old units again', async (t) => {
-      await site.node('fs3').run('ctdb_etcd_lock init --out files');
+      await site.node('fs3').run('ctdb_etcd_lock init --out cluster-keys');
       await install(t, oldDeb, downgrade, site.node('fs3'));
       assert.equal(await site.nodes[0].run(UNITS), oldUnits);
     });

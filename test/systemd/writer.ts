@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitFor } from '../support/wait.ts';
+import { WAIT_MS } from './machine.ts';
 import { PUBLIC_ADDRESS } from './site.ts';
 
 // Writes numbered records until /root/stop exists, and notes when each was acknowledged. No number is tried twice: smbd can
@@ -37,7 +38,7 @@ export class Writer {
   async #next() {
     const count = this.#acknowledged().length;
     await waitFor('the client writes', () => this.#acknowledged().length > count, {
-      withinMs: 120_000,
+      withinMs: WAIT_MS,
       everyMs: 200,
     });
     return count;
