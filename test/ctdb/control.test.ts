@@ -70,6 +70,18 @@ async function checkRecoveryMode(cluster, nodes) {
   for (const node of nodes) await judge.awaitLine(RECOVERED, [node]);
 }
 
+async function checkTakeoverRun(cluster, node) {
+  using own = connectTo(node.socketPath());
+  const hosts = await new Promise((resolve) => own.client.readAddressHosts(resolve));
+  assert.deepEqual(hosts, [node.pnn, node.pnn]);
+  // More than once, because one run may have another reason.
+  for (let nth = 0; nth < 3; nth += 1) {
+    const judge = new Judge(cluster);
+    own.client.askForTakeoverRun(node.pnn);
+    await judge.awaitLine(/^Takeover run completed successfully/);
+  }
+}
+
 /** A leader goes on when the broadcast of another is contradicted. */
 async function checkNaming(cluster, nodes) {
   const leader = await cluster.allOk(nodes);
@@ -146,6 +158,7 @@ describe("ctdbd's socket", { concurrency: true }, () => {
       await waitFor('ctdbd has started', () => node.recoverd(), { withinMs: 60_000 });
       const hasBroadcasts = release !== 'bullseye';
       await checkAnnouncement(node, other);
+      await checkTakeoverRun(cluster, node);
       await (hasBroadcasts ? checkElections : checkCallIsIgnored)(cluster, [node, other]);
       if (hasBroadcasts) await checkNaming(cluster, [node, other]);
       await checkRecoveryMode(cluster, [node, other]);

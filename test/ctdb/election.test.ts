@@ -61,6 +61,27 @@ for (const [version, release] of [
       assert.deepEqual([new Set(sinceThen()), judge.lines(/^Start election/)], [new Set([leader.pnn]), []]);
     });
 
+    scene.long(
+      "no recovery waits for a leader's shutdown event that opens a database",
+      async (trial, _, test) => {
+        const { leader, other, judge } = trial;
+        await other.ctdb('attach', 'registry.tdb', 'persistent');
+        // As Debian's init script of smbd does with `include = registry`, a moment after the holder has let go.
+        await trial.onEvents(leader, 'shutdown', 'sleep 0.5; net conf list && touch /tmp/opened');
+        await trial.untilReadyToRecover();
+        await DEPARTURES['shut down'](trial, leader);
+        const { atMs: fromMs } = await trial.awaitLine(/^Shutdown sequence commencing/, [leader]);
+        const { atMs: frozenAtMs } = await trial.awaitLine(/^Recovery mode set to ACTIVE/, [other]);
+        const { atMs } = await trial.awaitLine(RECOVERED, [other]);
+        test.diagnostic(
+          `recovered after ${seconds(atMs - fromMs)}, with ${seconds(atMs - frozenAtMs)} in recovery mode`,
+        );
+        const { status } = await leader.run('rm', ['/tmp/opened']);
+        await trial.end();
+        assert.equal(status, 0, 'the event has not opened the database');
+      },
+    );
+
     for (const [way, depart] of Object.entries(DEPARTURES))
       scene.long(
         `the records of a leader that is no lmaster can be read when it is ${way}`,

@@ -17,8 +17,11 @@ const NO_RELEASEIP = /\[fence-no-releaseip\]$/;
 
 const CLIENTS_PER_ADDRESS = 20;
 
+const PATIENCE = { withinMs: 60_000, everyMs: 250 };
+
 const logOf = (node, name) => join(node.plan.directory, 'log', name);
 const textOf = (file) => (existsSync(file) ? readFileSync(file, 'latin1') : '');
+const listens = async (node) => (await node.run('ss', ['-Hltn'])).stdout.includes(':445 ');
 const suspendedOn = (node) => node.processes().filter(({ pid }) => processState(pid) === 'T');
 
 /** Resolves to a function that gives the addresses for which the node has run `releaseip` since. */
@@ -96,6 +99,64 @@ for (const [version, release] of [
       },
     );
   });
+
+stage("with CTDB's default keepalive", { profile: 'default', addressesPerNode: 2 }, (scene) => {
+  scene.long('CTDB releases each address when etcd fails while a node is down', async (trial, _, test) => {
+    const { leader, other, third, judge } = trial;
+    const survivors = [leader, other];
+    const countIs = (count) => async () =>
+      (await Promise.all(survivors.map((node) => node.publicAddresses()))).flat().length === count;
+    await third.ctdb('shutdown');
+    trial.defer(() => third.startCtdb());
+    await trial.awaitLine(/^Reenabling recoveries/, [leader]);
+    await waitFor('the others have all addresses', countIs(6), PATIENCE);
+    for (const node of survivors) await trial.onEvents(node, 'releaseip', 'sleep 0.3');
+    for (const node of survivors) await trial.network.cut(node, 'etcd');
+    await waitFor('the addresses are gone', countIs(0), PATIENCE);
+    await trial.end();
+    await trial.ctdb.allOk(trial.ctdb.nodes, { unban: true });
+    test.diagnostic(
+      `${String(judge.lines(NO_RELEASEIP)).match(/(\d+\.){3}\d+/g)?.length ?? 0} of 6 without releaseip`,
+    );
+    // A busy machine can need more than the 3.5 s, so this judges the time that CTDB was given.
+    for (const node of survivors) {
+      const { atMs } = await trial.awaitLine(/\[fence-no-etcd\]$/, [node]);
+      for (const removal of node.log.grep(NO_RELEASEIP, judge.since(node)))
+        assert.ok(removal.atMs - atMs > 2_500, `removed after ${seconds(removal.atMs - atMs)}`);
+    }
+  });
+
+  // CTDB's race is rare. NoIPFailback has the same effect on one takeover run.
+  scene.long("a node that a recovery's takeover run leaves out gets addresses again", async (trial) => {
+    const { leader, other } = trial;
+    await leader.ctdb('setvar', 'NoIPFailback', '1');
+    for (const command of ['disable', 'enable', 'ipreallocate']) await other.ctdb(command);
+    assert.deepEqual(await other.publicAddresses(), []);
+    const script =
+      'if [ "$1" = recovered ]; then touch /tmp/recovered; elif [ -e /tmp/recovered ]; then ctdb setvar NoIPFailback 0; fi';
+    await trial.onEvents(leader, 'recovered|ipreallocated', script);
+    await leader.ctdb('recover');
+    await waitFor('it has an address', async () => (await other.publicAddresses()).length > 0, PATIENCE);
+    await trial.end();
+  });
+});
+
+stage("with smbd as a shell's job", WITHOUT_SMBD, (scene) =>
+  scene.long('a stop ends the sessions, but neither smbd nor the script', async (trial, play) => {
+    const scripts = [];
+    for (const node of trial.ctdb.nodes) {
+      const entry = node.entry('bash', ['-c', 'set -m; smbd --daemon --foreground --no-process-group & fg']);
+      scripts.push(spawnTied('nsenter', entry, { stdio: ['pipe', 'ignore', 'ignore'] }));
+      await waitFor('smbd listens', () => listens(node), PATIENCE);
+    }
+    await play(stopped(trial, trial.other));
+    const { other } = trial;
+    assert.deepEqual(
+      [scripts[other.pnn].exitCode, await listens(other), suspendedOn(other)],
+      [null, true, []],
+    );
+  }),
+);
 
 const WAIT_FOR_RESET = `
 import socket, sys

@@ -137,7 +137,7 @@ export class Trial {
     const faults = [];
     const attempt = (kind, action) =>
       action().catch(({ message }) => void faults.push({ kind, text: message }));
-    await this.#untilReadyToRecover();
+    await this.untilReadyToRecover();
     const fromMs = Date.now();
     await attempt('unexpected', async () => {
       await fault();
@@ -210,7 +210,7 @@ export class Trial {
   }
 
   /** CTDB puts off a recovery for RerecoveryTimeout after the last one, which would hide a late stop. */
-  #untilReadyToRecover() {
+  untilReadyToRecover() {
     const isReady = () => !/^Disabling/.test(this.leader.log.grep(/abling recoveries/).at(-1)?.text);
     return waitFor('RerecoveryTimeout is over', isReady, { withinMs: 30_000, everyMs: 250 });
   }
