@@ -99,15 +99,8 @@ export class CtdbCluster {
     const cluster = await CtdbCluster.boot(options);
     try {
       await options.prepare?.(cluster);
-      // Of two smbd that are the first of a cluster, each can take the other for another release, and end.
-      const [first, ...others] = cluster.nodes;
-      const later = options.files ? others : [];
-      // They run meanwhile, because a node that starts alone would wait.
-      await Promise.all(
-        cluster.nodes.map((node) => (later.includes(node) ? startStopped(node) : node.startCtdb())),
-      );
-      if (later.length > 0) await cluster.allOk([first]);
-      await Promise.all(later.map((node) => node.ctdb('continue')));
+      if (options.files) await cluster.#startOneAhead();
+      else await Promise.all(cluster.nodes.map((node) => node.startCtdb()));
       await cluster.allOk();
     } catch (error) {
       const logs = cluster.nodes.map((node) =>
@@ -119,6 +112,18 @@ export class CtdbCluster {
       });
     }
     return cluster;
+  }
+
+  /** Of two smbd that are the first of a cluster, each can take the other for another release, and end. */
+  async #startOneAhead() {
+    const [first, ...others] = this.nodes;
+    await first.startCtdb();
+    // Its leader timeout has to come first. That of a stopped node elects nobody, and makes all timers begin again.
+    await waitFor('the recovery daemon runs', () => first.recoverd(), { withinMs: 60_000, everyMs: 100 });
+    // They run meanwhile, because a node that starts alone would wait.
+    await Promise.all(others.map(startStopped));
+    await this.allOk([first]);
+    await Promise.all(others.map((node) => node.ctdb('continue')));
   }
 
   /** Boots a machine, without CTDB, whose list of nodes has the cluster's and itself. The cluster's own list lacks it. */
