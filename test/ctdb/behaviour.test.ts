@@ -110,10 +110,10 @@ void describe('CTDB 4.17 with its lock in etcd', () => {
     { name: 'leader loses ctdbd', seconds: 8, timeouts: 1 },
     // The lease lasts 9 s, and etcd needs 0.5 s to notice its end.
     { name: 'leader dies', seconds: 16, timeouts: 3 },
-    // The others miss it after 29 s. The node fences itself before that.
-    { name: 'leader is cut off', seconds: 45, timeouts: 8, except: CUT_OFF },
+    // The election after the first timeout waits until the others miss it, after 29 s. The node fences itself before that.
+    { name: 'leader is cut off', seconds: 45, timeouts: 3, except: CUT_OFF },
     // The fence ends the holder, and stops the node.
-    { name: 'leader has ctdbd frozen', seconds: 40, timeouts: 8, except: [...CUT_OFF, /\[fence-ctdbd\]/] },
+    { name: 'leader has ctdbd frozen', seconds: 40, timeouts: 3, except: [...CUT_OFF, /\[fence-ctdbd\]/] },
     { name: 'helper gets SIGKILL', seconds: 0, timeouts: 0 },
     { name: 'helper gets SIGTERM', seconds: 0, timeouts: 0 },
   ]) {
