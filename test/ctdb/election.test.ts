@@ -64,7 +64,7 @@ for (const [version, release] of [
     scene.long(
       "no recovery waits for a leader's shutdown event that opens a database",
       async (trial, _, test) => {
-        const { leader, other, judge } = trial;
+        const { leader, other } = trial;
         await other.ctdb('attach', 'registry.tdb', 'persistent');
         // As Debian's init script of smbd does with `include = registry`, a moment after the holder has let go.
         await trial.onEvents(leader, 'shutdown', 'sleep 0.5; net conf list && touch /tmp/opened');
