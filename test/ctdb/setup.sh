@@ -66,6 +66,8 @@ make_storage_root() {
     --no-install-recommends "${@:2}" samba-vfs-modules
   # Unlike `dpkg -x`, this keeps the links from /lib and /bin into /usr.
   for deb in "$state"/archives/*.deb; do dpkg-deb --fsys-tarfile "$deb" | tar -x --keep-directory-symlink -C "$root.new"; done
+  # systemd would make this link. Without it, Samba's fileid silently keeps the device numbers.
+  ln -sf ../proc/self/mounts "$root.new/etc/mtab"
   rm -rf "$state"
   mv "$root.new" "$root"
 }

@@ -1,0 +1,75 @@
+// What docs/storage.md asks of GlusterFS is enough, and each part of it is needed.
+import assert from 'node:assert/strict';
+import { pageBlock } from '../support/page-blocks.ts';
+import { ON_GLUSTER, serveVolume } from './support/gluster.ts';
+import { followerIsCutOff, stopped } from './support/scripts.ts';
+import { stage } from './support/stage.ts';
+
+const FAULTS = {
+  'a follower loses nodes and storage, with the volume mounted': {
+    setting: 'performance.write-behind',
+    scriptOf: (trial) => followerIsCutOff(trial, 'nodes', 'etcd'),
+  },
+  'a follower is stopped, with vfs_glusterfs on a dispersed volume': {
+    setting: 'disperse.eager-lock',
+    volume: {
+      layout: 'disperse 3 redundancy 1',
+      share: ['path = /', 'vfs objects = glusterfs', 'glusterfs:volume = vol'],
+    },
+    scriptOf: (trial) => stopped(trial, trial.other),
+  },
+};
+
+const MISTAKES = {
+  'each node mounts from its own address': { sourceOf: ({ address }) => address },
+  "the share's own vfs objects lack fileid": { share: ['vfs objects = acl_xattr'] },
+};
+
+/** Runs the guide's first proof, and resolves to the errors that the client prints. Its user is a guest here. */
+async function proveOpenFile({ clientMachine, publicAddresses: [address] }) {
+  const proof = pageBlock('sh proof-open-file')
+    .replaceAll('192.0.2.', address.replace(/\d+$/, ''))
+    .replaceAll('/files', '/data');
+  const script = `cd /tmp; echo hello > hello.txt; echo secret | { ${proof} } 2>&1`;
+  const { stdout } = await clientMachine.run('bash', ['-c', script], 120_000);
+  assert.match(stdout, /putting file hello\.txt/);
+  return stdout.match(/NT_STATUS_\w+/g) ?? [];
+}
+
+stage('on GlusterFS', ON_GLUSTER, (scene) => {
+  scene.long("the guide's proof of an open file passes", async ({ ctdb }) => {
+    await serveVolume(ctdb);
+    assert.deepEqual(await proveOpenFile(ctdb), Array(2).fill('NT_STATUS_SHARING_VIOLATION'));
+  });
+
+  for (const [name, volume] of Object.entries(MISTAKES))
+    scene.long(`the proof fails if ${name}`, async ({ ctdb }) => {
+      await serveVolume(ctdb, volume);
+      // The second node has deleted the open file, so the third finds none.
+      assert.deepEqual(await proveOpenFile(ctdb), ['NT_STATUS_NO_SUCH_FILE']);
+    });
+
+  for (const [name, { setting, volume, scriptOf }] of Object.entries(FAULTS)) {
+    const playOn = async (trial, play, tolerated) => {
+      const { other, leader } = trial;
+      // A rival can make Gluster write a file back, so some files have none.
+      const plans = [...trial.plansOf(other, leader), ...trial.plansOf(other)];
+      const { outcomes } = await play({ ...scriptOf(trial), plans, tolerated });
+      // A session that lives on proves nothing: it writes its cache back later.
+      for (const { witness } of outcomes.filter(({ witness }) => witness.address === other.address))
+        assert.notEqual(witness.endedMs, undefined, `the session of ${witness.name} lives on`);
+      return outcomes;
+    };
+
+    scene.long(`no record is lost when ${name}`, async (trial, play) => {
+      await serveVolume(trial.ctdb, volume);
+      await playOn(trial, play);
+    });
+
+    scene.long(`records are lost with the default of ${setting} when ${name}`, async (trial, play) => {
+      await serveVolume(trial.ctdb, { ...volume, without: setting });
+      const outcomes = await playOn(trial, play, ['records lost']);
+      assert.ok(outcomes.some(({ lost }) => lost > 0));
+    });
+  }
+});

@@ -1,0 +1,92 @@
+/** Real GlusterFS with a brick on each node, set up by the blocks of the manual. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { pageBlock } from '../../support/page-blocks.ts';
+import { runChecked } from '../../support/processes.ts';
+import { waitFor } from '../../support/wait.ts';
+
+const ROOT = fileURLToPath(new URL('../../../.cache/ctdb/bookworm-gluster', import.meta.url));
+
+// Gluster's own limit for a command is 120 s.
+const LIMIT_MS = 150_000;
+
+// All nodes have the same root, so each gets its own copy of what Gluster and the manual write to.
+const START = `
+for directory in /var/lib/glusterd /var/log/glusterfs /srv; do mkdir -p $directory; mount -t tmpfs tmpfs $directory; done
+touch /tmp/fstab; mount --bind /tmp/fstab /etc/fstab
+echo 127.0.0.1 localhost > /tmp/hosts; touch /etc/hosts; mount --bind /tmp/hosts /etc/hosts
+mkdir /srv/files
+glusterd`;
+
+const shell = (node, script) =>
+  runChecked('nsenter', node.entry('bash', ['-ec', script]), { limitMs: LIMIT_MS });
+
+const onAll = ({ nodes }, scriptOf) => Promise.all(nodes.map((node) => shell(node, scriptOf(node))));
+
+/** After a cut, Gluster's servers can take longer than CTDB to find each other. */
+function untilConnected(ctdb) {
+  const hasAll = (said) => said.match(/Peer in Cluster \(Connected\)/g)?.length === ctdb.nodes.length - 1;
+  const look = async () => (await onAll(ctdb, () => 'gluster peer status')).every(hasAll);
+  return waitFor("Gluster's servers are connected", look, { withinMs: LIMIT_MS, everyMs: 1_000 });
+}
+
+/** Takes only `fileid` from the guide's smb.conf: `sync always` would hide whether Gluster's settings work. */
+async function configureSamba({ nodes, shared }) {
+  const identity = pageBlock('sh share-samba').match(/^ +(vfs objects|fileid:\w+) = .*\n/gm) ?? [];
+  await writeFile(join(shared, 'share.conf'), '');
+  for (const { plan } of nodes) {
+    const file = join(plan.directory, 'smb.conf');
+    const text = (await readFile(file, 'utf8')).replace('[global]\n', `$&${identity.join('')}`);
+    // The file ends in the section of the share, whose last `path` counts.
+    await writeFile(file, `${text}  include = /shared/share.conf\n`);
+  }
+}
+
+/** The options of a stage whose nodes are Gluster's servers. Each scene begins with `serveVolume`. */
+export const ON_GLUSTER = {
+  root: ROOT,
+  prepare: async (ctdb) => {
+    const [first, ...others] = ctdb.nodes;
+    await configureSamba(ctdb);
+    await onAll(ctdb, () => START);
+    for (const { address } of others) await shell(first, `gluster peer probe ${address}`);
+    const copy = (from, to) => async (files) => {
+      await untilConnected(ctdb);
+      await shell(first, `cd ${from}; cp ${files.join(' ')} ${to}`);
+    };
+    ctdb.storage = { put: copy('/shared/data', '/srv/files'), get: copy('/srv/files', '/shared/data') };
+  },
+};
+
+/**
+ * Puts the share on a new volume, in place of the last one.
+ * @param layout as `gluster volume create` takes it
+ * @param without a setting of the manual that is left out
+ * @param sourceOf the host from which a node mounts, if not the manual's
+ * @param share more lines for the share's section
+ */
+export async function serveVolume(ctdb, { layout = 'replica 3', without, sourceOf, share = [] } = {}) {
+  const bricks = ctdb.nodes.map(({ address }) => `${address}:/srv/brick`);
+  const settings = pageBlock('sh gluster-settings')
+    .split('\n')
+    .filter((line) => !line.split(' ').includes(without));
+  await untilConnected(ctdb);
+  await onAll(ctdb, () => 'if mountpoint -q /srv/files; then umount --lazy /srv/files; fi; : > /etc/fstab');
+  await shell(
+    ctdb.node(0),
+    'if gluster volume info vol; then for step in stop delete; do gluster --mode=script volume $step vol; done; fi',
+  );
+  await onAll(ctdb, () => 'rm -rf /srv/brick');
+  // With the default ping-timeout of 42 s, the other nodes' clients come close to their own timeout.
+  await shell(
+    ctdb.node(0),
+    `gluster --mode=script volume create vol ${layout} ${bricks.join(' ')} force
+    gluster volume set vol network.ping-timeout 10
+    ${settings.join('\n')}
+    gluster volume start vol`,
+  );
+  await onAll(ctdb, (node) => pageBlock('sh gluster-mount').replace('localhost', sourceOf?.(node) ?? '$&'));
+  await writeFile(join(ctdb.shared, 'share.conf'), ['path = /srv/files', ...share, ''].join('\n'));
+  await onAll(ctdb, () => 'smbcontrol smbd reload-config');
+}
