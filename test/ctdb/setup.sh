@@ -53,7 +53,7 @@ make_root() {
 # The packages of a file system are only unpacked, because their scripts would set up services.
 # Usage: make_storage_root NAME PACKAGE…
 make_storage_root() {
-  local root=$cache/ctdb/bookworm-$1 state=$cache/apt/$1 deb
+  local root=$cache/ctdb/bookworm-$1 state=$cache/ctdb/apt-$1 deb
   if [ -e "$root/.complete" ]; then return; fi
   keyring='' make_root bookworm
   say "making a root with $1 in ${root#"$checkout"/}"
