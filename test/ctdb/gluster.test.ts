@@ -1,27 +1,41 @@
 // What docs/storage.md asks of GlusterFS is enough, and each part of it is needed.
 import assert from 'node:assert/strict';
 import { pageBlock } from '../support/page-blocks.ts';
-import { ON_GLUSTER, serveVolume } from './support/gluster.ts';
+import { ON_GLUSTER, serveVolume, untilMountFails } from './support/gluster.ts';
 import { followerIsCutOff, stopped } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
 
 const FAULTS = {
   'a follower loses nodes and storage, with the volume mounted': {
     setting: 'performance.write-behind',
-    scriptOf: (trial) => followerIsCutOff(trial, 'nodes', 'etcd'),
+    // smbd looks at the share's root before each write, which blocks in a cut once the kernel's attributes have expired.
+    // With the default of 1 s, it is chance whether any write is acknowledged after the cut.
+    volumeOf: ({ other }) => ({
+      editMount: (line, node) => (node === other ? line.replace('defaults', 'attribute-timeout=600') : line),
+    }),
+    scriptOf: (trial) => ({
+      ...followerIsCutOff(trial, 'nodes', 'etcd'),
+      // After a shorter cut, the mount would still write its cache back.
+      lasts: async () => {
+        await trial.untilTakenOver([trial.other]);
+        await untilMountFails(trial.other);
+      },
+    }),
   },
   'a follower is stopped, with vfs_glusterfs on a dispersed volume': {
     setting: 'disperse.eager-lock',
-    volume: {
+    volumeOf: () => ({
       layout: 'disperse 3 redundancy 1',
       share: ['path = /', 'vfs objects = glusterfs', 'glusterfs:volume = vol'],
-    },
+    }),
     scriptOf: (trial) => stopped(trial, trial.other),
   },
 };
 
 const MISTAKES = {
-  'each node mounts from its own address': { sourceOf: ({ address }) => address },
+  'each node mounts from its own address': {
+    editMount: (line, { address }) => line.replace('localhost', address),
+  },
   "the share's own vfs objects lack fileid": { share: ['vfs objects = acl_xattr'] },
 };
 
@@ -49,7 +63,7 @@ stage('on GlusterFS', ON_GLUSTER, (scene) => {
       assert.deepEqual(await proveOpenFile(ctdb), ['NT_STATUS_NO_SUCH_FILE']);
     });
 
-  for (const [name, { setting, volume, scriptOf }] of Object.entries(FAULTS)) {
+  for (const [name, { setting, volumeOf, scriptOf }] of Object.entries(FAULTS)) {
     const playOn = async (trial, play, tolerated) => {
       const { other, leader } = trial;
       // A rival can make Gluster write a file back, so some files have none.
@@ -62,12 +76,12 @@ stage('on GlusterFS', ON_GLUSTER, (scene) => {
     };
 
     scene.long(`no record is lost when ${name}`, async (trial, play) => {
-      await serveVolume(trial.ctdb, volume);
+      await serveVolume(trial.ctdb, volumeOf(trial));
       await playOn(trial, play);
     });
 
     scene.long(`records are lost with the default of ${setting} when ${name}`, async (trial, play) => {
-      await serveVolume(trial.ctdb, { ...volume, without: setting });
+      await serveVolume(trial.ctdb, { ...volumeOf(trial), without: setting });
       const outcomes = await playOn(trial, play, ['records lost']);
       assert.ok(outcomes.some(({ lost }) => lost > 0));
     });

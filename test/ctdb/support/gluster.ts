@@ -1,4 +1,5 @@
 /** Real GlusterFS with a brick on each node, set up by the blocks of the manual. */
+import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -53,7 +54,8 @@ export const ON_GLUSTER = {
     for (const { address } of others) await shell(first, `gluster peer probe ${address}`);
     const copy = (from, to) => async (files) => {
       await untilConnected(ctdb);
-      await shell(first, `cd ${from}; cp ${files.join(' ')} ${to}`);
+      // The last node is never a trial's `other`, so its mount has had no fault.
+      await shell(ctdb.nodes.at(-1), `cd ${from}; cp ${files.join(' ')} ${to}`);
     };
     ctdb.storage = { put: copy('/shared/data', '/srv/files'), get: copy('/srv/files', '/shared/data') };
   },
@@ -63,10 +65,13 @@ export const ON_GLUSTER = {
  * Puts the share on a new volume, in place of the last one.
  * @param layout as `gluster volume create` takes it
  * @param without a setting of the manual that is left out
- * @param sourceOf the host from which a node mounts, if not the manual's
+ * @param editMount changes the manual's commands for the mount; gets them and the node
  * @param share more lines for the share's section
  */
-export async function serveVolume(ctdb, { layout = 'replica 3', without, sourceOf, share = [] } = {}) {
+export async function serveVolume(
+  ctdb,
+  { layout = 'replica 3', without, editMount = (text) => text, share = [] } = {},
+) {
   const bricks = ctdb.nodes.map(({ address }) => `${address}:/srv/brick`);
   const settings = pageBlock('sh gluster-settings')
     .split('\n')
@@ -86,7 +91,13 @@ export async function serveVolume(ctdb, { layout = 'replica 3', without, sourceO
     ${settings.join('\n')}
     gluster volume start vol`,
   );
-  await onAll(ctdb, (node) => pageBlock('sh gluster-mount').replace('localhost', sourceOf?.(node) ?? '$&'));
+  await onAll(ctdb, (node) => editMount(pageBlock('sh gluster-mount'), node));
   await writeFile(join(ctdb.shared, 'share.conf'), ['path = /srv/files', ...share, ''].join('\n'));
   await onAll(ctdb, () => 'smbcontrol smbd reload-config');
+}
+
+/** Resolves when the mount of a node that is cut off has given the other bricks up. A write blocks until then. */
+export async function untilMountFails(node) {
+  const { stderr } = await node.run('touch', ['/srv/files/probe'], LIMIT_MS);
+  assert.match(stderr, /not connected|Read-only/);
 }
