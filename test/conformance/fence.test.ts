@@ -198,10 +198,12 @@ void describe('the fence', { concurrency: 4 }, () => {
       const foreign = await ctdbd.startSmbd('other.tdb.0', options);
       const sessions = new Sessions(ctdbd.process.pid, assert.fail);
       sessions.suspend();
-      await ctdbd.until('it is suspended', () => suspended(own).length >= expected.length);
-      const before = [suspended(own), suspended(foreign)];
-      sessions.end(false);
-      assert.deepEqual(before, [expected, []]);
+      try {
+        await ctdbd.until('it is suspended', () => suspended(own).length >= expected.length);
+        assert.deepEqual([suspended(own), suspended(foreign)], [expected, []]);
+      } finally {
+        sessions.end(false); // or the guard would keep this process alive
+      }
       await ctdbd.until('it goes on', () => !isRunning(own.session) && suspended(own).length === 0);
       assert.deepEqual([alive(own), alive(foreign)], [['listener', 'notifyd'], ALL_OF_SMBD]);
     });
