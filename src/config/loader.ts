@@ -123,7 +123,7 @@ export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configF
     file.warn(
       'warn-verify',
       'insecure_skip_verify is on, so anyone on the network can impersonate etcd',
-      'set ca_cert instead',
+      'remove it, and name the CA in ca_cert',
     );
   return config;
 }

@@ -47,6 +47,8 @@ async function readQueue(
   }).catch((error: unknown) => {
     if (!NO_HTTP_CODES.includes(systemReason(error).code)) throw error;
   });
+  // With `--host-whitelist`, etcd can refuse a request before any API gets it.
+  if (response?.status === 421) throw new Error('HTTP status 421');
   // Only API v2 names the cluster, also in a refusal.
   if (response?.headers.has('x-etcd-cluster-id') !== true) return undefined;
   if (![200, 404].includes(response.status)) throw new Error(`HTTP status ${response.status}`);

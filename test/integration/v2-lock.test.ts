@@ -7,6 +7,7 @@ import { describe, it } from 'node:test';
 import { createServer } from 'node:tls';
 import { makeRealClock } from '../../src/process/real-clock.ts';
 import { lookForV2Lock } from '../../src/etcd/v2-lock.ts';
+import { runAdmin } from '../support/admin-command.ts';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster, ETCD_RELEASES } from '../support/etcd-cluster.ts';
 import { needsEtcdOption, releaseThatTakes } from '../support/etcd-programs.ts';
@@ -132,6 +133,27 @@ void describe('a lock in etcd v2', needsEtcdOption('--enable-v2'), () => {
     assert.equal(await helper.answer(), '0', helper.stderr);
     await helper.release();
     assert.match(helper.stderr, /\[python-unknown]$/m);
+  });
+
+  void it('is unknown when etcd refuses the name of its host', async () => {
+    await using etcd = await EtcdCluster.start({
+      release: releaseThatTakes('--enable-v2'),
+      args: ['--enable-v2', '--host-whitelist=127.0.0.1'],
+    });
+    assert.equal(await findAt([{ ...endpointsOf(etcd)[0], host: 'localhost' }], {}, STOPPED_CLOCK), UNKNOWN);
+  });
+
+  void it('is shown by status beside a holder of ours [real time]', async () => {
+    await using etcd = await EtcdCluster.start({
+      release: releaseThatTakes('--enable-v2'),
+      args: ['--enable-v2'],
+    });
+    await using base = await HelperBase.make({ hosts: etcd.hosts, netbios_name: 'SMB' });
+    const helper = await base.run({ autoTerm: false });
+    assert.equal(await helper.answer(), '0', helper.stderr);
+    await enqueue(etcd, '0123456789abcdef_2', 60);
+    const { stderr } = await runAdmin(['status'], base.environment);
+    assert.match(stderr, /\[warn-python]/);
   });
 
   void it('is not waited for at all where every member says that it has no API v2', async () => {

@@ -72,11 +72,11 @@ async function showOnce(
   // The failure of the call would blame the client port.
   if (isUnknown) return fail(waits ?? view, context);
   if (waits !== undefined) warnOn(context)(waits);
-  if (view.contenders.length === 0) await warnOfV2Lock(lock, context);
+  await warnOfV2Lock(lock, context);
   return statusOf(view);
 }
 
-/** Says when Samba's Python helper holds the lock, which API v3 does not show. */
+/** Says when Samba's Python helper holds the lock, which API v3 does not show. Beside our holder, that is split brain. */
 async function warnOfV2Lock({ config, name }: Lock, context: CommandContext): Promise<void> {
   const found = await findV2Lock(config, name, context.clock, context.clock.now() + COMMAND_TIMEOUT_MS);
   if (found) warnOn(context)(found);
