@@ -18,6 +18,9 @@ const STARTUP_MS = 13_000;
 // From a ban until the first of the databases that a new session needs is frozen.
 const FREEZE_MS = 200;
 
+// From a recovery until the leader reports it to the clients, after its takeover run.
+const RECONFIGURE_MS = 375;
+
 export class ModelNode {
   isAlive = true;
   isHung = false;
@@ -39,6 +42,7 @@ export class ModelNode {
   /** CTDB releases them one by one. */
   #addressesGoAtMs = Infinity;
   #awaitsAddresses = false;
+  #reconfiguredAtMs = Infinity;
   /** That of its last recovery; undefined after a start or a ban. */
   generation = 0;
   /** The nodes of its last recovery, and those of them that are lmasters. */
@@ -298,7 +302,7 @@ export class ModelNode {
       isRecovering: false,
     });
     this.#awaitsAddresses = !this.missesTakeover;
-    this.#fence?.onRecovered();
+    this.#reconfiguredAtMs = this.#world.nowMs + RECONFIGURE_MS;
     this.runningAtMs = Math.min(this.runningAtMs, this.#world.nowMs + STARTUP_MS);
   }
 
@@ -372,6 +376,10 @@ export class ModelNode {
       this.#flags += 1; // samba, `ctdb_ban_node_event`
     }
     this.recoverd.tick();
+    if (nowMs >= this.#reconfiguredAtMs) {
+      this.#reconfiguredAtMs = Infinity;
+      this.#fence?.onRecovered();
+    }
     if (!this.isRecovering) this.isUnhealthy = !this.hasStorage;
     // A node that is still starting gets no address (samba, `ctdb_vnn_available` in ctdb/server/ctdb_takeover.c).
     if (this.#awaitsAddresses && this.generation !== undefined && nowMs >= this.runningAtMs)
