@@ -91,7 +91,7 @@ void describe('the watchdog', () => {
     assert.match(holder.stderr.trimEnd(), WARNING);
   });
 
-  test('no descriptor left for its pipe: one warning, and the lock is held [real time]', async () => {
+  test('no descriptor left for its pipe: a warning, and the lock is held [real time]', async () => {
     await using proxy = await TcpProxy.start(cluster.hosts);
     await using bench = await LockBench.make(cluster, { hosts: proxy.endpoint });
     const holder = await waitFor(
@@ -119,8 +119,8 @@ void describe('the watchdog', () => {
     );
     assert.equal(await holder.answer(), '0', holder.stderr);
     await livesOn(bench, holder);
-    assert.equal(holder.stderrLines.length, 1, holder.stderr);
-    assert.match(holder.stderr.trimEnd(), WARNING);
+    // The look for the Python helper's lock needs a descriptor too.
+    assert.deepEqual(holder.stderr.match(/\[[\w-]+]$/gm), ['[python-unknown]', '[warn-watchdog]']);
   });
 
   test('watchdog = no: there is none, and nothing is said about it', async () => {
