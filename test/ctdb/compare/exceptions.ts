@@ -27,13 +27,14 @@ export const EXCEPTIONS = [
     fits: (row) => row.role === 'leader' && row.fault === 'stall' && lasts(row, row.limits.lastMomentMs),
   },
   // On an inactive node smbd panics at each attempt to connect, with a lock file too. The client of each address makes up to
-  // six in the second until its release. After a pause, the ban is the fence's.
+  // six in the second until its release. After a pause, the ban is the fence's. TCP's backoff prolongs the silence, so a
+  // pause that ends just before the node is lost gets one too.
   {
     name: 'stop-or-ban',
     condition: 'panic',
     most: 12,
     fits: (row) =>
-      ['stop', 'ban'].includes(row.fault) || (row.fault === 'stall' && lasts(row, row.limits.patienceMs)),
+      ['stop', 'ban'].includes(row.fault) || (row.fault === 'stall' && lasts(row, row.limits.releaseMs)),
   },
   // etcd hears from the leader again while TCP's backoff still keeps it from the two other nodes, which then stop.
   {
