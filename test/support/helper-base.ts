@@ -56,6 +56,11 @@ export class HelperBase {
     for (let tries = 1; ; tries += 1) {
       const helper = await this.run(options);
       if ((await helper.answer()) !== '0') await helper.exited();
+      // A starved helper can also miss the second in which it looks for the Python helper's lock.
+      if (isStarved(helper) && helper.stderr.includes('[python-unknown]') && tries < STARVED_TRIES) {
+        await helper.release();
+        continue;
+      }
       if (isWanted(helper)) return helper;
       if (helper.bytes !== '3' || !isStarved(helper) || tries === STARVED_TRIES)
         throw new Error(`Helper answered "${helper.bytes}": ${helper.stderr}`);
