@@ -171,7 +171,9 @@ export function etcdErrorFrom(
     const match = words.exec(text);
     if (match === null) continue;
     const said = message?.replace('$&', match[0]).replace('$1', match[1] ?? '') ?? text.replace(PREFIX, '');
-    return new EtcdError(kind, endpoint, said, remedy, entryFor(id, config));
+    // The endpoint is printed in front of the message, so an address is not repeated. Node writes IPv6 without brackets.
+    const brief = match[1] === endpoint.replace(/[[\]]/g, '') ? said.replace(` by ${match[1]}`, '') : said;
+    return new EtcdError(kind, endpoint, brief, remedy, entryFor(id, config));
   }
   return new EtcdError('unknown', endpoint, text);
 }

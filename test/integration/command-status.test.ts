@@ -154,7 +154,7 @@ test('status without any member that answers says why, and that this node is fen
   assert.equal(status, 2);
   const { state, error } = JSON.parse(stdout);
   assert.equal(state, 'unknown');
-  assert.match(error, /^etcd at 127\.0\.0\.1:1: connection refused by \S+; .+ \[net-refused\]$/);
+  assert.match(error, /^etcd at 127\.0\.0\.1:1: connection refused; .+ \[net-refused\]$/);
   assert.equal(stderr, `Cannot find the holder of the lock: ${error}\n`);
 });
 

@@ -116,3 +116,14 @@ test('the identifier depends on the credentials in the configuration', () => {
   ])
     assert.equal(etcdErrorFrom('a:1', new Error(text), { tls }).id, id);
 });
+
+test('a refusal names the address only if the endpoint does not', () => {
+  for (const [endpoint, address, isNamed] of [
+    ['etcd1:2379', '192.0.2.1', true],
+    ['192.0.2.1:2379', '192.0.2.1', false],
+    ['[2001:db8::1]:2379', '2001:db8::1', false],
+  ]) {
+    const { message } = etcdErrorFrom(endpoint, new Error(`connect ECONNREFUSED ${address}:2379`), WITH_BOTH);
+    assert.equal(message.includes(address), isNamed, message);
+  }
+});
