@@ -54,10 +54,10 @@ export function* checkPythonLock({ pythonLock, view }: Facts): Findings {
   if (pythonLock?.id === 'python-unknown') {
     // Where etcd shows no lock at all, other findings say why.
     if (view !== undefined) yield finding('warning', pythonLock);
-  } else if (pythonLock)
-    yield warning(
-      'python-lock',
-      pythonLock.message,
-      'run the same helper on all nodes, and stop CTDB where the Python helper runs',
-    );
+  } else if (pythonLock) {
+    const remedy = 'run the same helper on all nodes, and stop CTDB where the Python helper runs';
+    // Alone, that holder is to be expected while a cluster changes its helper.
+    if (view?.contenders[0] === undefined) yield warning('python-lock', pythonLock.message, remedy);
+    else yield problem('python-lock', `${pythonLock.message}, and also in etcd v3: split brain`, remedy);
+  }
 }
