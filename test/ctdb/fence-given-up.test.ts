@@ -1,6 +1,7 @@
 // Other ways than a silent keepalive in which CTDB stops counting a node, and what the fence needs to be ahead of them.
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
+import { it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '../support/wait.ts';
 import { optionsOf } from './support/bed.ts';
@@ -143,7 +144,11 @@ for (const settings of [
 ]) {
   const entries = Object.entries(settings);
   // tcp_rto_max_ms came with Linux 6.15.
-  if (!entries.every(([name]) => existsSync(`/proc/sys/net/ipv4/${name}`))) continue;
+  const [lacking] = entries.find(([name]) => !existsSync(`/proc/sys/net/ipv4/${name}`)) ?? [];
+  if (lacking !== undefined) {
+    void it(`with ${lacking}`, { skip: 'this kernel lacks the setting' });
+    continue;
+  }
   const prepare = async (ctdb) => {
     for (const node of ctdb.nodes)
       for (const [name, value] of entries) await node.sysctl(`ipv4.${name}`, value);
