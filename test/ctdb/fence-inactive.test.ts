@@ -1,11 +1,12 @@
 // A node that is stopped or banned, by whomever: the next recovery grants its files again, so its sessions have to be over.
+import assert from 'node:assert/strict';
 import { LONG_BAN } from './support/log.ts';
 import { banned, inactive, stopped, tell } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
 
 /** Two takeover runs fail because of the node. It keeps its public addresses, since the script that releases them hangs. */
-const bannedByCtdb = (trial, node) => ({
-  ...inactive(
+const bannedByCtdb = (trial, node) =>
+  inactive(
     trial,
     node,
     async () => {
@@ -14,9 +15,19 @@ const bannedByCtdb = (trial, node) => ({
       await trial.awaitLine(LONG_BAN, [node]);
     },
     ['unban', 'enable'],
-  ),
-  tolerated: ['ban of 300 s'],
-});
+  );
+
+// A takeover run also fails if the node still releases an address, and CTDB repeats the run at once. So a recovery that
+// happens to end during the last release costs that ban too, with any lock (docs/design/rare-cases.md#slow-release).
+const STILL_RELEASES = /^Release of IP \S+ rejected update for this IP already in flight/;
+
+/** Fails on any fault but CTDB's ban of this node for two failed takeover runs. */
+async function makeInactive(trial, play, node, scriptOf) {
+  const { ctdb, judge } = trial;
+  await play({ ...scriptOf(trial, node), tolerated: ['ban of 300 s'] });
+  const hasFailedTwice = scriptOf === bannedByCtdb || judge.lines(STILL_RELEASES, [node]).length >= 2;
+  assert.deepEqual(judge.lines(LONG_BAN, hasFailedTwice ? ctdb.others(node) : ctdb.nodes), []);
+}
 
 const WAYS = { 'ctdb stop': stopped, 'ctdb ban': banned, 'a ban by CTDB': bannedByCtdb };
 
@@ -35,7 +46,7 @@ for (const addressesPerNode of [0, 5])
             const isShort = release === 'bookworm' && addressesPerNode === 0 && way === 'ctdb stop';
             (isShort ? scene : scene.long)(
               `after ${way} on ${role === 'leader' ? 'the leader' : 'a follower'}`,
-              (trial, play) => play(scriptOf(trial, trial[role])),
+              (trial, play) => makeInactive(trial, play, trial[role], scriptOf),
             );
           }
       },
