@@ -11,10 +11,16 @@ import { makeBed, measure } from './compare/measure.ts';
 import { hashOf, hashOfBed, resultsIn } from './compare/results.ts';
 import { ROWS } from './compare/rows.ts';
 import { cellOf, mediansOf, tablesOf } from './compare/table.ts';
+import { Judge } from './support/judge.ts';
 import { CTDB_RELEASES, OUR_BINARY } from './support/node.ts';
 import { writeBlock } from './support/pauses-table.ts';
 
 const LOCK_FILE_RESULTS = '.cache/ctdb/lock-file-trials.jsonl';
+
+// With a lock file, CTDB 4.17 can pass a request around without end after a cut. It does so at real-time priority, which starves
+// all clusters. 100,000 hops take about 4 s.
+const LOOPS = /^High hopcount \d{6}/;
+const MOST_STARVED_TRIALS = 10;
 
 const USAGE = `Usage: [CTDB_HELPER=BINARY] npm run compare:ctdb -- [OPTION]...
   --only REGEX       the rows with such a name, for example 'default leader stall 14'
@@ -93,6 +99,10 @@ function judged(row) {
 /** The trials under way, each with the promise of its end. Those of one `kind` can share a cluster. */
 const running = new Map();
 
+/** The logs of the clusters with a lock file. */
+const lockFileLogs = new Map();
+let starvedTrials = 0;
+
 /** A guess, in seconds, for sharing out the work. */
 const costOf = ({ row }) => 15 + (row.lengthS ?? (row.fault === 'power' ? row.limits.giveUpMs / 1_000 : 5));
 
@@ -115,7 +125,9 @@ function nextTask(isWanted, kind) {
   return tasks?.sort((a, b) => costOf(b) - costOf(a))[0];
 }
 
-function record({ row, lock }, result) {
+function record({ row, lock, isStarved }, result) {
+  if (isStarved && (starvedTrials += 1) <= MOST_STARVED_TRIALS)
+    return say(`${row.name}, ${lock}: is run again, because a cluster with a lock file has looped`);
   const entry = { row: row.name, lock, release, load: loadavg()[0], ...result };
   results.push(entry);
   stores[lock].add(entry);
@@ -133,21 +145,23 @@ async function work(isWanted = () => true) {
   const dispose = async () => {
     const old = bed;
     [bed, kind] = [];
+    lockFileLogs.delete(old);
     await old?.ctdb.keepLogs(values.logs);
     await old?.[Symbol.asyncDispose]();
   };
+  const measured = async (task) => {
+    if (task.kind !== kind) await dispose();
+    bed ??= await makeBed({ profile: task.row.profile, lock: task.lock, release, binary });
+    kind = task.kind;
+    if (task.lock === 'fcntl') lockFileLogs.set(bed, new Judge(bed.ctdb));
+    return measure(bed, task.row);
+  };
   const perform = async (task) => {
-    try {
-      if (task.kind !== kind) await dispose();
-      bed ??= await makeBed({ profile: task.row.profile, lock: task.lock, release, binary });
-      kind = task.kind;
-      const { result, isFit } = await measure(bed, task.row);
-      if (!isFit) await dispose();
-      return result;
-    } catch (error) {
-      await dispose();
-      return { failure: error.message };
-    }
+    const { result, isFit } = await measured(task).catch(({ message }) => ({ result: { failure: message } }));
+    if (lockFileLogs.values().some((log) => log.lines(LOOPS).length > 0))
+      for (const one of running.keys()) one.isStarved = true;
+    if (!isFit || task.isStarved) await dispose();
+    return result;
   };
   while (Date.now() - startMs < Number(values.minutes) * 60_000) {
     const task = nextTask(isWanted, kind);
