@@ -127,7 +127,9 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     const url = `http://${cluster.member(0).endpoint}/v2/keys${DIRECTORY}1`;
     await fetch(url, { method: 'PUT', body: new URLSearchParams({ value: 'node1' }) });
     assert.deepEqual(verdictsOf(await check(node), 'python-lock'), ['warning']);
-    assert.match((await runAdmin(['status'], { CTDB_BASE: node.base })).stderr, /\[warn-python]/);
+    const { stdout, stderr } = await runAdmin(['status'], { CTDB_BASE: node.base });
+    assert.match(stdout, /^State .*Python/m);
+    assert.match(stderr, /\[warn-python]/);
     await fetch(url, { method: 'DELETE' });
     assert.deepEqual(verdictsOf(await check(node), 'python-lock'), []);
   });

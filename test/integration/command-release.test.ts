@@ -29,7 +29,7 @@ void describe('release, on three members', () => {
     assert.match(holder.stderr, /^.*release by "alice on \S+ at \S+Z".*\[lost-key]\n$/);
     assert.deepEqual(await bench.leftovers(), []);
     const again = await runAdmin(['release', '--force'], bench.environment);
-    const free = `Nobody holds /_locks/_ctdb/${bench.name}, nothing to release\n`;
+    const free = `Nobody holds /_locks/_ctdb/${bench.name} in etcd v3, nothing to release\n`;
     assert.deepEqual([again.status, again.stdout], [1, free]);
   });
 

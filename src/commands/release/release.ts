@@ -20,7 +20,7 @@ export async function run({ options }: Args<'release'>, context: CommandContext)
   try {
     const [holder, next] = (await viewLock(directory, members, clock.now() + COMMAND_TIMEOUT_MS)).contenders;
     if (holder === undefined) {
-      out.write(`Nobody holds ${directory.slice(0, -1)}, nothing to release\n`);
+      out.write(`Nobody holds ${directory.slice(0, -1)} in etcd v3, nothing to release\n`);
       return 1;
     }
     const known = await readKnownNodes(context.run);

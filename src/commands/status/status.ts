@@ -58,6 +58,10 @@ async function showOnce(
       ? undefined
       : { ...WAITS_FOR_PEERS, message: `${waiting.join(', ')}: ${WAITS_FOR_PEERS.message}` };
   const isUnknown = view instanceof EtcdError;
+  // API v3 does not show the lock of Samba's Python helper. Beside our holder, that is split brain.
+  const inV2 = isUnknown
+    ? undefined
+    : await findV2Lock(lock.config, lock.name, clock, clock.now() + COMMAND_TIMEOUT_MS);
   if (options.json) {
     const json = isUnknown
       ? { state: 'unknown', error: failureLine(waits ?? view) }
@@ -66,18 +70,12 @@ async function showOnce(
   } else {
     const text = isUnknown
       ? unknownText(lock.directory, node, context)
-      : statusText(view, leader, node, context);
+      : statusText({ ...view, isHeldInV2: inV2?.key !== undefined }, leader, node, context);
     out.write(`${text}\n${memberTable(members, out)}`);
   }
   // The failure of the call would blame the client port.
   if (isUnknown) return fail(waits ?? view, context);
   if (waits !== undefined) warnOn(context)(waits);
-  await warnOfV2Lock(lock, context);
+  if (inV2 !== undefined) warnOn(context)(inV2);
   return statusOf(view);
-}
-
-/** Says when Samba's Python helper holds the lock, which API v3 does not show. Beside our holder, that is split brain. */
-async function warnOfV2Lock({ config, name }: Lock, context: CommandContext): Promise<void> {
-  const found = await findV2Lock(config, name, context.clock, context.clock.now() + COMMAND_TIMEOUT_MS);
-  if (found) warnOn(context)(found);
 }

@@ -68,7 +68,7 @@ function leaderLine(
 
 /** The lock as text for people: whole lines. */
 export function statusText(
-  view: LockView,
+  view: LockView & { readonly isHeldInV2: boolean },
   leader: CtdbLeader,
   node: NodeView,
   context: CommandContext,
@@ -77,9 +77,10 @@ export function statusText(
   const [holder, ...others] = view.contenders;
   const record = holder?.record ?? null;
   const dead = 'that process is dead; the next helper on this host reclaims the lock';
+  const free = view.isHeldInV2 ? 'free in etcd v3, but held by the Python helper' : 'free';
   const fields: (readonly [label: string, value: string])[] = [
     ['Lock', view.directory.slice(0, -1)],
-    ['State', holder === undefined ? paint(out, 'yellow', 'free') : paint(out, 'green', 'held')],
+    ['State', holder === undefined ? paint(out, 'yellow', free) : paint(out, 'green', 'held')],
   ];
   if (holder !== undefined) fields.push(['Holder', describeContender(holder, node.known)]);
   if (record !== null) {

@@ -4,6 +4,7 @@ import type { Facts } from '../../../inspect/facts.ts';
 import type { HolderRecord } from '../../../lock/holder-record.ts';
 import { nodeName } from '../../node-name.ts';
 import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
+import { isFree } from './holder.ts';
 import { addressesInUse, IF_REFUSED, isAlone } from './nodes.ts';
 
 // CTDB's wait for its own check of the lock (samba, ctdb/server/ctdb_recover.c). The helper answers within 4 s.
@@ -25,7 +26,8 @@ export function* checkLeaderTimeout({ ctdb }: Facts): Findings {
 }
 
 /** ctdbd reads the lock string only when it starts. */
-export function* checkDaemon({ ctdb, overriddenBase, view }: Facts): Findings {
+export function* checkDaemon(facts: Facts): Findings {
+  const { ctdb, overriddenBase } = facts;
   if (overriddenBase !== undefined)
     yield warning(
       'ctdb-base',
@@ -49,7 +51,7 @@ export function* checkDaemon({ ctdb, overriddenBase, view }: Facts): Findings {
       'run ctdb status as root, and fix what it says',
     );
   else if (daemon.state !== 'running') {
-    if (conf.lock !== '') yield notRunning(ctdb, view?.contenders.length === 0);
+    if (conf.lock !== '') yield notRunning(ctdb, isFree(facts));
   } else if (daemon.lock === conf.lock) {
     if (conf.lock !== '') yield ok('ctdb-running', 'CTDB is running with this cluster lock');
   } else if (conf.unread !== undefined || conf.refused !== undefined)
@@ -100,7 +102,7 @@ export function* checkLeader(facts: Facts): Findings {
   if (leaderWhileFree?.kind === 'none')
     yield problem(
       'ctdb-leaderless',
-      'CTDB has no leader, and nobody holds the lock',
+      `CTDB has no leader${isFree(facts) ? ', and nobody holds the lock' : ''}`,
       'run ctdb nodestatus all',
     );
   const holder = view?.contenders[0];

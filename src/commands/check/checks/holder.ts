@@ -5,11 +5,16 @@ import { describeContender } from '../../contender.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Finding, type Findings, finding, ok, problem, warning } from '../finding.ts';
 
-export function* checkHolder({ config, view, ownMember, knownNodes }: Facts): Findings {
+/** A helper that asked now would get the lock: it also gives way to Samba's Python helper. */
+export const isFree = ({ view, pythonLock }: Facts): boolean =>
+  view?.contenders.length === 0 && pythonLock?.id !== 'warn-python';
+
+export function* checkHolder(facts: Facts): Findings {
+  const { config, view, ownMember, knownNodes } = facts;
   if (config === undefined || view === undefined) return;
   const [holder] = view.contenders;
-  if (holder === undefined) yield ok('holder-none', 'nobody holds the lock');
-  else if (holder.leaseId !== '0' && holder.record !== null)
+  if (isFree(facts)) yield ok('holder-none', 'nobody holds the lock');
+  else if (holder?.record && holder.leaseId !== '0')
     yield ok('holder-ok', `held by ${describeContender(holder, knownNodes)}`);
   if (holder?.record && holder.record.ttlMs !== config.ttlMs && ownMember === undefined)
     yield warning(

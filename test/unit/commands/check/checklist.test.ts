@@ -59,6 +59,7 @@ const HOLDER = 'view.contenders.0';
 const stopped = (isWanted, untriedForMs, changes) =>
   set({ 'ctdb.daemon': { state: 'stopped' }, 'ctdb.service': { isWanted, untriedForMs }, ...changes });
 const FREE = { 'view.contenders': [] };
+const PYTHON_HOLDS = { ...FREE, pythonLock: failure('warn-python') };
 const withNode = (flags, changes) =>
   set({ 'config.fence': true, 'ctdb.roles': [{ pnn: 2, address: '192.0.2.3', ...flags }], ...changes });
 const RAISED = { 'ctdb.tunables': { ...DEFAULT_TUNABLES, RecoveryDropAllIPs: 86_400 }, 'config.fence': true };
@@ -170,7 +171,7 @@ const ROWS = [
   ['problem holder-foreign', set({ [`${HOLDER}.record`]: null })],
   ['warning python-unknown', set({ pythonLock: failure('python-unknown') })],
   ['problem python-lock', set({ pythonLock: failure('warn-python') })],
-  ['ok holder-none, warning python-lock', set({ pythonLock: failure('warn-python'), ...FREE })],
+  ['warning python-lock', set(PYTHON_HOLDS)],
   ['problem auth-permission', set({ view: undefined, viewFailure: DENIED })],
   ['problem etcd-full', set({ dryRun: { failure: failure('etcd-full') } })],
   ['warning election-differs', set({ 'dryRun.shortestLeases.0.ttlMs': 1_000 })],
@@ -247,6 +248,7 @@ const ROWS = [
   ['ok holder-none, problem ctdb-dead', stopped(true, 3_700_000, FREE), /ctdb getreclock/],
   ['ok holder-none, warning ctdb-dead', stopped(false, Infinity, FREE)],
   ['warning ctdb-dead', stopped(true, Infinity)],
+  ['warning python-lock, warning ctdb-dead', stopped(true, Infinity, PYTHON_HOLDS)],
   ['warning ctdb-unknown', set({ 'ctdb.daemon': { state: 'unknown', reason: 'a typo' } }), /a typo/],
   ['warning ctdb-unknown', set({ 'ctdb.areTunablesUnknown': true })],
   ['warning ctdb-unknown', set({ 'ctdb.areNodesUnknown': true })],
@@ -308,6 +310,11 @@ const ROWS = [
     / 1 of its 2 .* 44 s/,
   ],
   ['problem ctdb-leaderless', set({ leaderWhileFree: { kind: 'none' } })],
+  [
+    'warning python-lock, problem ctdb-leaderless',
+    set({ leaderWhileFree: { kind: 'none' }, ...PYTHON_HOLDS }),
+    /^(?!.*nobody)/,
+  ],
   ['problem ctdb-rival', set({ 'ctdb.leader': { kind: 'none' } })],
   ['', (facts) => set({ 'ctdb.leader': { kind: 'none' }, wallNowMs: facts.wallNowMs - 40_000 })(facts)],
 
