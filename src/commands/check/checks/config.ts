@@ -50,7 +50,7 @@ export function* checkTiming({ config, ownMember }: Facts): Findings {
     yield warning(
       'times-short',
       `etcd may be silent for only ${seconds(deadlineMs - refreshMs)} between two renewals, and its elections take 1 to 2 s`,
-      'raise lock_ttl to 9 or lower refresh',
+      `raise lock_ttl to 9${deadlineMs > LONGEST_ELECTION_MS ? ' or lower refresh' : ''}`,
     );
   if (!watchdog)
     yield warning(

@@ -81,7 +81,17 @@ const ROWS = [
   ['warning warn-secret', set({ configWarnings: [failure('warn-secret')] }), /^a; b; c$/],
   ['note info-key', set({ configNotes: [failure('info-key')] })],
   ['warning config-writable', set({ writableFiles: ['/a b'] }), /chmod go-w '\/a b'/],
-  ['warning times-short', set({ 'config.refreshMs': 5_600, 'dryRun.shortestLeases': [] })],
+  ['warning times-short', set({ 'config.refreshMs': 5_600, 'dryRun.shortestLeases': [] }), /lower refresh/],
+  [
+    'warning times-short',
+    set({
+      'config.ttlMs': 3_000,
+      'config.refreshMs': 100,
+      'dryRun.shortestLeases': [],
+      [`${HOLDER}.record.ttlMs`]: 3_000,
+    }),
+    /^(?!.*lower refresh)/,
+  ],
   ['warning times-watchdog', set({ 'config.watchdog': false })],
   ['problem name-missing', set({ name: undefined, nameFailure: failure('name-missing') })],
   ['warning name-own', set({ hostName: 'files.example.com' })],

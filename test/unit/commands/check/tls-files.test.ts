@@ -78,6 +78,8 @@ void describe('the files of TLS', () => {
     const chain = ['crl2pkcs7', '-nocrl', '-certfile', authority.certFile];
     const store = ['pkcs12', '-export', '-in', pair.certFile, '-inkey', pair.keyFile, '-passout', 'pass:'];
     const p12 = await openssl('one store.p12', ...store, '-certfile', authority.certFile);
+    const OUTPUT = /(?:-out|>) ('[^']*'|\S+)/;
+    const fromStore = {};
     for (const [id, what, name, config] of [
       ['tls-format', 'DER', 'caFile', { caFile: await openssl('ca', 'x509', '-in', pair.certFile, ...der) }],
       [
@@ -111,8 +113,12 @@ void describe('the files of TLS', () => {
       assert.ok(error.message.includes(what), error.message);
       const command = /the new file: (.*)$/.exec(error.remedy)?.[1] ?? '';
       await runChecked('sh', ['-c', command.replace('openssl pkcs12', 'openssl pkcs12 -passin pass:')]);
-      await load({ ...config, [name]: `${config[name]}.pem` });
+      const made = (await runChecked('sh', ['-c', `printf %s ${OUTPUT.exec(command)[1]}`])).trim();
+      await load({ ...config, [name]: made });
+      if (config[name] === p12) fromStore[name] = made;
     }
+    // No command has overwritten the file of another.
+    await load(fromStore);
   });
 
   test('with a key that this program cannot read come with a command that mends it', async () => {
@@ -131,5 +137,11 @@ void describe('the files of TLS', () => {
     assert.equal(id, 'tls-format');
     await runChecked('sh', ['-c', `${remedy.replace(/^run /, '')} -N '' -P ''`]);
     assert.equal((await refused({ ...pair, keyFile: ssh })).id, 'tls-pair');
+
+    // That command reports success for such a key, and leaves its format as it is.
+    await runChecked('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', `${ssh}-ed`]);
+    const edwards = await refused({ ...pair, keyFile: `${ssh}-ed` });
+    assert.equal(edwards.id, 'tls-format');
+    assert.doesNotMatch(edwards.remedy, /ssh-keygen -p/);
   });
 });
