@@ -22,6 +22,7 @@ const PARTS = {
   testFiles: /\.test\.ts$/,
   lint: /^(cspell\.json|eslint\.config\.mjs|\.(prettier|markdownlint|dependency-cruiser)[^/]*)$/,
   otherTests: /^(\.ci|test\/(unit|integration|conformance|bench|demo|release))\//,
+  commands: /^src\/(commands|inspect)\//,
   sim: /^test\/sim\//,
   model: /^test\/model\//,
   faults: /^test\/fault\//,
@@ -48,9 +49,11 @@ export function stepsOf(paths) {
   const steps = [];
   const matching = (pattern) => paths.filter((path) => pattern.test(path));
   const add = (name, command, { lane, needs = [], entries = [], uses = Object.keys(PARTS) }) => {
+    // The commands are in the binary. The simulation and the model import none of them.
+    const parts = needs.includes('binary') ? [...uses, 'commands'] : uses;
     const dependsOn = (path) => {
       const part = Object.keys(PARTS).find((one) => PARTS[one].test(path));
-      return part === undefined || uses.includes(part) || entries.includes(path);
+      return part === undefined || parts.includes(part) || entries.includes(path);
     };
     steps.push({ name, command, lane, needs, entries, dependsOn });
   };

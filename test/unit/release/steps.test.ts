@@ -15,7 +15,7 @@ function reachedFrom(entries) {
   const files = new Set(entries);
   for (const file of files) {
     // The table of pauses only writes its page, and no step asks for that.
-    if (!/^test\/.*\.ts$/.test(file) || file.endsWith('/pauses-table.ts')) continue;
+    if (!/^(test|src)\/.*\.ts$/.test(file) || file.endsWith('/pauses-table.ts')) continue;
     for (const [, name] of read(file).matchAll(/['`](\.\.?\/[\w./-]+|[\w-]+\.(?:ts|py|sh))['`]/g)) {
       const path = join(dirname(file), name);
       if (existsSync(join(CHECKOUT, path))) files.add(path === 'docs/' ? 'README.md' : path);
@@ -44,6 +44,11 @@ void describe('the steps of a release', () => {
         STEPS.every(({ dependsOn }) => dependsOn(path)),
         path,
       );
+  });
+
+  test('are voided by a command, except those of the simulation and the model', () => {
+    const kept = STEPS.filter(({ dependsOn }) => !dependsOn('src/commands/run.ts'));
+    assert.deepEqual([...new Set(kept.map(({ name }) => name.split('/')[0]))], ['sim', 'model']);
   });
 
   test('are voided by a page only if they read or install it, and by a test only if they run it', () => {
