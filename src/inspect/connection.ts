@@ -19,7 +19,8 @@ const TIMEOUT_MS = 2_000;
 export const WAITS_FOR_PEERS: Diagnostic = {
   id: 'net-silent',
   message: 'the member accepts connections and answers none: it waits for its peers, or is stalled',
-  remedy: 'start or join the other members, and open their peer port between them, usually 2380',
+  remedy:
+    'start or join the other members, and open their peer port between them, usually 2380; restart a stalled member',
 };
 
 /** How far a connection came. */

@@ -22,7 +22,7 @@ const DER_SEQUENCE = 0x30;
 /** The format of bytes that are not PEM, and the command that makes PEM of them; undefined when they may be PEM. */
 function formatOf(
   bytes: Buffer,
-  key: string,
+  { key, needsKey }: NamedFile,
 ): readonly [name: string, command: string, suffix?: string] | undefined {
   // A mark, or a letter with its zero byte.
   if (/^(fffe|feff|00..|..00)$/.test(bytes.toString('hex', 0, 2)))
@@ -35,8 +35,9 @@ function formatOf(
   // PFX ::= SEQUENCE { version INTEGER (3), ... } (RFC 7292, section 4)
   if (content.startsWith('020103')) {
     const legacy = content.includes(RC2_40) ? ' -legacy' : '';
+    const part = needsKey ? '-nodes' : (PKCS12_PARTS[key] ?? '');
     // One such file can serve all three keys, so each part gets a name of its own.
-    return ['PKCS#12', `openssl pkcs12${legacy} -in IN ${PKCS12_PARTS[key] ?? ''} -out OUT`, `.${key}.pem`];
+    return ['PKCS#12', `openssl pkcs12${legacy} -in IN ${part} -out OUT`, `.${key}.pem`];
   }
   if (content.startsWith(SIGNED_DATA))
     return ['PKCS#7', 'openssl pkcs7 -inform DER -in IN -print_certs -out OUT'];
@@ -52,8 +53,9 @@ export function converted(command: string, path: string, suffix = '.pem'): strin
 }
 
 /** @throws {DiagnosticError} for a file that is not PEM */
-export function refuseOtherFormats(bytes: Buffer, { key, path }: NamedFile): void {
-  const found = formatOf(bytes, key);
+export function refuseOtherFormats(bytes: Buffer, file: NamedFile): void {
+  const { key, path } = file;
+  const found = formatOf(bytes, file);
   if (found === undefined) return;
   const [format, command, suffix] = found;
   throw new DiagnosticError('tls-format', `${key} "${path}" is ${format}`, converted(command, path, suffix));

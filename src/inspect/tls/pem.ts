@@ -6,6 +6,8 @@ import { DiagnosticError } from '../../base/errors.ts';
 export interface NamedFile {
   readonly key: string;
   readonly path: string;
+  /** True for a `cert` that has to contain its private key, because `key` is not set. */
+  readonly needsKey?: boolean;
 }
 
 /** A block, and the line of its beginning, counted from 1. */

@@ -28,7 +28,7 @@ async function readCertificates(file: NamedFile): Promise<PemFile> {
  * in the files does not matter.
  */
 async function readPair(tls: TlsConfig, certFile: string): Promise<readonly FiledCertificate[]> {
-  const cert = await readCertificates({ key: 'cert', path: certFile });
+  const cert = await readCertificates({ key: 'cert', path: certFile, needsKey: tls.keyFile === undefined });
   const source: NamedFile =
     tls.keyFile === undefined ? { key: 'cert', path: certFile } : { key: 'key', path: tls.keyFile };
   const { privateKeys } = tls.keyFile === undefined ? cert : await readPemFile(source);

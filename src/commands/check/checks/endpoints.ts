@@ -25,9 +25,12 @@ export function* checkEndpoints({
   probes = [],
   unreachable = [],
   ownMember,
+  tlsFiles,
   wallNowMs,
 }: Facts): Findings {
-  const results = [...probes, ...unreachable].sort(
+  // A file that cannot be used is one problem (`checkTlsFiles`), and not another one for each endpoint.
+  const fileId = tlsFiles && 'failure' in tlsFiles && !tlsFiles.isUsable ? tlsFiles.failure.id : undefined;
+  const results = [...probes, ...unreachable.filter(({ id }) => id !== fileId)].sort(
     (a, b) => endpoints.indexOf(a.endpoint) - endpoints.indexOf(b.endpoint),
   );
   for (const result of results) {

@@ -356,6 +356,14 @@ test('a healthy cluster passes every check', () => {
   for (const id of passed.split(/\s+/)) assert.ok(HEALTHY.includes(`ok ${id}`), id);
 });
 
+test('a TLS file that cannot be used is one problem, however many endpoints fail by it', () => {
+  const facts = healthyFacts();
+  down(3, { tlsFiles: { failure: failure('tls-pair'), isUsable: false } })(facts);
+  for (const endpoint of facts.unreachable.slice(1)) endpoint.id = 'tls-pair';
+  const found = runChecks(facts).filter(({ id }) => ['tls-pair', 'net-refused'].includes(id));
+  assert.deepEqual(found.map(label), ['problem tls-pair', 'problem net-refused']);
+});
+
 test('nothing is said about facts that are missing', () =>
   assert.deepEqual(runChecks({ hostName: 'fs1', wallNowMs: 0 }), []));
 

@@ -91,6 +91,7 @@ void describe('the files of TLS', () => {
       ['tls-format', 'PKCS#7', 'caFile', { caFile: await openssl('p7b', ...chain, ...der) }],
       ['tls-pem-line', 'PKCS7', 'caFile', { caFile: await openssl('p7', ...chain) }],
       ['tls-format', 'PKCS#12', 'caFile', { caFile: p12 }],
+      ['tls-format', 'PKCS#12', 'certFile', { certFile: p12 }],
       ['tls-format', 'PKCS#12', 'certFile', { ...pair, certFile: p12 }],
       ['tls-format', 'PKCS#12', 'keyFile', { ...pair, keyFile: p12 }],
       ['tls-format', 'PKCS#12', 'keyFile', { ...pair, keyFile: await openssl('old', ...store, '-legacy') }],
