@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { PROFILES } from '../../src/ctdb/profiles.ts';
 import { RELEASE_1_3 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
-import { Bed, SHORT } from './support/bed.ts';
+import { Bed, SHORT, startEtcd } from './support/bed.ts';
 import { HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
 import { eventNamed } from './support/events.ts';
 import { Judge } from './support/judge.ts';
@@ -116,6 +118,10 @@ void describe('handover', () => {
     await bed.etcd.etcdctl(['put', `${LOCK_DIRECTORY}abc`, 'waiter']);
     await expect([], 1, 'handover-lock');
     await bed.etcd.etcdctl(['del', `${LOCK_DIRECTORY}abc`]);
+    await using other = await startEtcd();
+    const both = `hosts = ${bed.etcd.hosts},${other.hosts}\nnetbios_name = ${basename(LOCK_DIRECTORY)}\n`;
+    await writeFile(join(ctdb.shared, 'two-clusters'), both);
+    await expect(['--config', '/shared/two-clusters'], 1, 'etcd-stores');
     await here.cut('etcd');
     await expect([], 1, 'net-silent').finally(() => here.reconnect('etcd'));
 

@@ -1,12 +1,15 @@
 // The packed binary on endpoints that lead to more than one store, or to a proxy: never two holders, and one line that says why.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { describe, test } from 'node:test';
+import { runAdmin } from '../support/admin-command.ts';
 import { checkLock } from '../support/check-lock.ts';
 import { EtcdCluster, etcdProgram } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { addLogins } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
+import { helperProgram } from '../support/mutex-parent.ts';
 import { freePort } from '../support/ports.ts';
 import { spawnTied } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
@@ -92,6 +95,31 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
       }
     });
   }
+
+  test('two clusters: no command takes the lock of one of them for the lock', async () => {
+    await using stack = new AsyncDisposableStack();
+    const { etcds, bench, hosts } = await startSeveral(stack, [start(), start()]);
+    await bench.configure({ hosts: hosts[0] });
+    await bench.hold();
+    for (const order of [hosts, hosts.toReversed()]) {
+      await bench.configure({ hosts: order.join() });
+      for (const [args, shown] of [
+        [['status'], /^State +unknown$/m],
+        [['status', '--json'], /"state": "unknown"/],
+        [['status', '--openmetrics'], /^ctdb_etcd_lock_up\S* 0$/m],
+        [['release', '--force'], /^$/],
+      ]) {
+        const { status, stdout, stderr } = await runAdmin(args, bench.environment);
+        assert.match(stdout, shown);
+        assert.match(stderr, /\[etcd-stores]$/m);
+        assert.equal(status, 2, args.join(' '));
+      }
+    }
+    const watcher = spawnTied(helperProgram(), ['status', '--watch'], { env: bench.environment });
+    stack.defer(() => void watcher.kill());
+    assert.match(String(await once(watcher.stdout, 'data')), /\[etcd-stores]$/m);
+    assert.equal((await etcds[0].keys(bench.directory)).length, 1);
+  });
 
   test('a transaction that was sent to a second one, because the first stalled, gives nobody the lock', async () => {
     await using stack = new AsyncDisposableStack();

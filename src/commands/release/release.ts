@@ -6,6 +6,7 @@ import type { KnownNode } from '../../ctdb/tool/nodes.ts';
 import { catchEtcdError } from '../../inspect/call.ts';
 import { type Contender, leaseText, viewLock } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
+import { requireOneCluster } from '../../inspect/one-cluster.ts';
 import { withReleasedBy } from '../../lock/holder-record.ts';
 import { confirm } from '../confirm.ts';
 import { describeContender } from '../contender.ts';
@@ -18,6 +19,8 @@ export async function run({ options }: Args<'release'>, context: CommandContext)
   const { members, directory } = lock;
   const { out, clock, interrupted } = context;
   try {
+    // The key of a dead holder may go in any cluster, and an election waits for that.
+    if (!options.dead) await requireOneCluster(lock, clock);
     const [holder, next] = (await viewLock(directory, members, clock.now() + COMMAND_TIMEOUT_MS)).contenders;
     if (holder === undefined) {
       out.write(`Nobody holds ${directory.slice(0, -1)} in etcd v3, nothing to release\n`);

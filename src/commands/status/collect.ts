@@ -9,6 +9,7 @@ import { findFence, findFenceReport } from '../../inspect/fence.ts';
 import { ctdbLeader } from '../../ctdb/tool/leader.ts';
 import { metricsText, type Observation } from './metrics.ts';
 import { type LockView, withPnn } from '../../inspect/lock-view.ts';
+import { otherClusterIn } from '../../inspect/one-cluster.ts';
 import { fail, lockOf, readLock, statusOf } from './lock.ts';
 
 /**
@@ -31,7 +32,7 @@ export async function statusAsMetrics(args: Args<'status'>, context: CommandCont
   const { config, directory, members, each } = lock;
   try {
     // Not at the same time: a call that gets no answer in time closes its connection, and with it the other calls there.
-    const view = await readLock(lock, context).then(
+    const read = await readLock(lock, context).then(
       (found) => withPnn(found, host.hostName, run),
       catchEtcdError,
     );
@@ -57,6 +58,7 @@ export async function statusAsMetrics(args: Args<'status'>, context: CommandCont
         ({ endpoint, probe }) => [endpoint, probe instanceof EtcdError ? undefined : probe] as const,
       ),
     };
+    const view = otherClusterIn(probed.map(({ probe }) => probe)) ?? read;
     if (view instanceof EtcdError) {
       write(seen);
       return fail(view, context);

@@ -6,6 +6,7 @@ import { type CommandContext, type CommandStatus, failureLine } from '../context
 import { readKnownNodes } from '../node-name.ts';
 import { withPnn } from '../../inspect/lock-view.ts';
 import type { Lock } from '../../inspect/lock.ts';
+import { requireOneCluster } from '../../inspect/one-cluster.ts';
 import { statusJson } from './json.ts';
 import { changeLine } from './text.ts';
 import { readLock, statusOf } from './lock.ts';
@@ -29,6 +30,8 @@ export async function follow(
   while (!interrupted.aborted) {
     let fromRevision: bigint | undefined;
     try {
+      // At the start and after a failure. Each time, a silent member would delay every change.
+      if (last === 2) await requireOneCluster(lock, clock);
       const view = await readLock(lock, context);
       last = statusOf(view);
       fromRevision = view.revision + 1n;

@@ -17,18 +17,20 @@ import { tryCall } from '../../inspect/call.ts';
 import { explainConnection, WAITS_FOR_PEERS } from '../../inspect/connection.ts';
 import { type Probe, probeEndpoint, roleOf } from '../../inspect/endpoint.ts';
 import type { Lock } from '../../inspect/lock.ts';
+import { otherClusterIn } from '../../inspect/one-cluster.ts';
 
 /** With the field names of `status --json`. Null is unknown. */
 export type MemberRow = ReturnType<typeof memberRow>;
 
 /**
  * Uses connections of its own: a call that times out closes its connection, and with it the other calls there.
- * @returns with the rows, the endpoints of the members that seem to wait for their peers
+ * @returns with the rows, the endpoints of the members that seem to wait for their peers, and the error for
+ *   members of several clusters
  */
 export async function readMembers(
   lock: Lock,
   clock: Clock,
-): Promise<{ members: MemberRow[]; waiting: string[] }> {
+): Promise<{ members: MemberRow[]; waiting: string[]; otherCluster: EtcdError | undefined }> {
   const found = await Promise.all(
     makeAdminMembers(lock.config, lock.config.endpoints).map(async (member) => {
       // The best of three round trips: meanwhile this process starts ctdb, which delays its own reading.
@@ -46,6 +48,7 @@ export async function readMembers(
   return {
     members: found.map(({ probe }) => memberRow(probe, all)),
     waiting: found.filter(({ isWaiting }) => isWaiting).map(({ probe }) => probe.endpoint),
+    otherCluster: otherClusterIn(found.map(({ probe }) => probe)),
   };
 }
 

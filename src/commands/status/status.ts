@@ -47,12 +47,13 @@ async function showOnce(
   context: CommandContext,
 ): Promise<CommandStatus> {
   const { clock, host, out, run } = context;
-  const [view, leader, node, { members, waiting }] = await Promise.all([
+  const [read, leader, node, { members, waiting, otherCluster }] = await Promise.all([
     readLock(lock, context).then((found) => withPnn(found, host.hostName, run), catchEtcdError),
     ctdbLeader(run),
     readNode(lock, run),
     readMembers(lock, clock),
   ]);
+  const view = otherCluster ?? read;
   const waits =
     waiting.length === 0
       ? undefined
@@ -64,7 +65,7 @@ async function showOnce(
     : await findV2Lock(lock.config, lock.name, clock, clock.now() + COMMAND_TIMEOUT_MS);
   if (options.json) {
     const json = isUnknown
-      ? { state: 'unknown', error: failureLine(waits ?? view) }
+      ? { state: 'unknown', error: failureLine(otherCluster ?? waits ?? view) }
       : statusJson(view, leader, context);
     out.write(`${JSON.stringify({ ...json, ...nodeJson(node), members }, undefined, 2)}\n`);
   } else {
@@ -74,7 +75,7 @@ async function showOnce(
     out.write(`${text}\n${memberTable(members, out)}`);
   }
   // The failure of the call would blame the client port.
-  if (isUnknown) return fail(waits ?? view, context);
+  if (isUnknown) return fail(otherCluster ?? waits ?? view, context);
   if (waits !== undefined) warnOn(context)(waits);
   if (inV2 !== undefined) warnOn(context)(inV2);
   return statusOf(view);

@@ -1,0 +1,41 @@
+/** Where the endpoints lead to several clusters, the helper refuses the lock, and what one of them shows says nothing. */
+import type { Clock } from '../base/clock.ts';
+import { EtcdError } from '../base/errors.ts';
+import { ClusterGuard } from '../cluster/cluster-guard.ts';
+import { catchEtcdError, withTimeout } from './call.ts';
+import type { Probe } from './endpoint.ts';
+import type { Lock } from './lock.ts';
+
+// A silent member delays the command by this long. One that works answers within 0.1 s, also with a password.
+const ANSWER_MS = 1_000;
+
+/** The helper's own error for answers of more than one cluster. An endpoint that has failed counts for none. */
+export function otherClusterIn(
+  answers: readonly (Pick<Probe, 'endpoint' | 'header'> | EtcdError)[],
+): EtcdError | undefined {
+  const guard = new ClusterGuard(undefined);
+  try {
+    for (const answer of answers)
+      if (!(answer instanceof EtcdError) && answer.header) guard.checkCluster(answer.endpoint, answer.header);
+    return undefined;
+  } catch (error) {
+    return catchEtcdError(error);
+  }
+}
+
+/**
+ * Asks each endpoint. No other call may be open meanwhile: one that times out closes its connection.
+ * @throws {EtcdError} when they lead to more than one cluster
+ */
+export async function requireOneCluster({ config, directory, each }: Lock, clock: Clock): Promise<void> {
+  // With an expected ID, each call refuses the answer of another cluster.
+  if (config.expectedClusterId !== undefined || each.length === 1) return;
+  const answers = each.map((member) =>
+    withTimeout(clock, (call) => member.readDirectory(directory, call), ANSWER_MS).then(
+      ({ header }) => ({ endpoint: member.endpoint, header }),
+      catchEtcdError,
+    ),
+  );
+  const other = otherClusterIn(await Promise.all(answers));
+  if (other !== undefined) throw other;
+}
