@@ -2,6 +2,7 @@
 import type { Clock } from '../base/clock.ts';
 import { EtcdError } from '../base/errors.ts';
 import { ClusterGuard } from '../cluster/cluster-guard.ts';
+import type { CallOptions, Header } from '../cluster/member.ts';
 import { catchEtcdError, withTimeout } from './call.ts';
 import type { Probe } from './endpoint.ts';
 import type { Lock } from './lock.ts';
@@ -30,12 +31,13 @@ export function otherClusterIn(
 export async function requireOneCluster({ config, directory, each }: Lock, clock: Clock): Promise<void> {
   // With an expected ID, each call refuses the answer of another cluster.
   if (config.expectedClusterId !== undefined || each.length === 1) return;
-  const answers = each.map((member) =>
-    withTimeout(clock, (call) => member.readDirectory(directory, call), ANSWER_MS).then(
-      ({ header }) => ({ endpoint: member.endpoint, header }),
-      catchEtcdError,
-    ),
-  );
+  const answers = each.map(async (member) => {
+    // With authentication, etcd 3.4 shows its status to anybody, and 3.5.30 only to its administrators.
+    const ask = (call: CallOptions): Promise<{ readonly header: Header }> =>
+      member.status(call).catch(() => member.readDirectory(directory, call));
+    const answer = await withTimeout(clock, ask, ANSWER_MS).catch(catchEtcdError);
+    return answer instanceof EtcdError ? answer : { endpoint: member.endpoint, header: answer.header };
+  });
   const other = otherClusterIn(await Promise.all(answers));
   if (other !== undefined) throw other;
 }

@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 import { runAdmin } from '../support/admin-command.ts';
 import { checkLock } from '../support/check-lock.ts';
 import { EtcdCluster, etcdProgram } from '../support/etcd-cluster.ts';
-import { LATEST_RELEASE } from '../support/etcd-programs.ts';
+import { LATEST_RELEASE, releaseOrDefault } from '../support/etcd-programs.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { addLogins } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
@@ -119,6 +119,27 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
     stack.defer(() => void watcher.kill());
     assert.match(String(await once(watcher.stdout, 'data')), /\[etcd-stores]$/m);
     assert.equal((await etcds[0].keys(bench.directory)).length, 1);
+  });
+
+  test('two clusters: release refuses if a member shows this user only its status, or only the lock', async () => {
+    await using stack = new AsyncDisposableStack();
+    const releases = [releaseOrDefault('3.4'), LATEST_RELEASE];
+    const { etcds, bench, hosts } = await startSeveral(
+      stack,
+      releases.map((release) => start({ release })),
+    );
+    for (const [etcd, login] of [
+      [etcds[0], {}],
+      [etcds[1], { username: 'samba', password: 'sambapw' }],
+    ]) {
+      await addLogins(etcd);
+      // The bench looks for leftovers without a login.
+      stack.defer(() => etcd.etcdctl(['auth', 'disable', '--user=root:rootpw', '--command-timeout=60s']));
+      await bench.configure({ hosts: hosts.join(), ...login });
+      const { status, stderr } = await runAdmin(['release', '--force'], bench.environment);
+      assert.match(stderr, /\[etcd-stores]$/m);
+      assert.equal(status, 2);
+    }
   });
 
   test('a transaction that was sent to a second one, because the first stalled, gives nobody the lock', async () => {
