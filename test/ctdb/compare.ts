@@ -178,8 +178,7 @@ async function work(isWanted = () => true) {
   }
   await dispose();
 }
-// Our pause in these rows is work for the processor, and that with a lock file is a timer. So other clusters distort the ratio.
-await work((row, lock) => row.electsAtOnce && lock === 'ours');
+await work((row, lock) => row.runsAlone && lock === 'ours');
 await Promise.all(Array.from({ length: Number(values.jobs) }, () => work()));
 removeTemporaryDirectory(directory);
 

@@ -31,12 +31,21 @@ export function lengthsOf({ releaseMs, patienceMs, lastMomentMs, giveUpMs }, kno
   });
 }
 
-function rowOf(profile, role, fault, more) {
-  const name = [profile, role, fault, more.lengthS ?? []].flat().join(' ');
-  return { name, profile, role, fault, limits: limitsOfProfile(profile), locks: ['ours', 'fcntl'], ...more };
+/**
+ * Whether our pause is work for the processor, while that with a lock file is a timer. Other clusters would lengthen only ours.
+ * A hang that ends after the fence has acted, and before CTDB gives the node up, costs a recovery only with our lock.
+ */
+function runsAlone({ fault, lengthS, electsAtOnce = false, limits: { patienceMs, giveUpMs } }) {
+  return electsAtOnce || (fault === 'hang' && patienceMs <= lengthS * 1_000 && lengthS * 1_000 < giveUpMs);
 }
 
-/** Each is `{ name, profile, role, fault, limits, locks, lengthS?, electsAtOnce? }`. */
+function rowOf(profile, role, fault, more) {
+  const name = [profile, role, fault, more.lengthS ?? []].flat().join(' ');
+  const row = { name, profile, role, fault, limits: limitsOfProfile(profile), ...more };
+  return { locks: ['ours', 'fcntl'], runsAlone: runsAlone(row), ...row };
+}
+
+/** Each is `{ name, profile, role, fault, limits, locks, runsAlone, lengthS?, electsAtOnce? }`. */
 export const ROWS = [
   rowOf('default', 'leader', 'handover', { locks: ['ours'] }),
   ...Object.entries(ROLES).flatMap(([profile, roles]) =>

@@ -48,6 +48,14 @@ void describe('the comparison with a lock file', () => {
     for (const known of ['stall 14', 'cut 14', 'hang 24', 'hang 50']) rowNamed(`default leader ${known}`);
   });
 
+  void it('measures a row alone if other clusters would lengthen only our pause', () => {
+    const names = ['hang 20.8', 'hang 22.8', 'hang 24', 'hang 50', 'cut 22.8', 'kill', 'power'];
+    assert.deepEqual(
+      names.filter((name) => rowNamed(`default leader ${name}`).runsAlone),
+      ['hang 22.8', 'hang 24', 'kill'],
+    );
+  });
+
   void it('passes no row without a trial with each lock', () => {
     assert.equal(verdictOf([], []), 'open 1');
     assert.equal(verdictOf([10], []), 'open 1');
