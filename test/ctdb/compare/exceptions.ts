@@ -36,15 +36,16 @@ export const EXCEPTIONS = [
     fits: (row) =>
       ['stop', 'ban'].includes(row.fault) || (row.fault === 'stall' && lasts(row, row.limits.releaseMs)),
   },
-  // etcd hears from the leader again while TCP's backoff still keeps it from the two other nodes, which then stop.
+  // etcd hears from the leader again while TCP's backoff still keeps it from the two other nodes, which then stop. The
+  // leader's own fence does not prevent that: its holder goes on renewing until its deadline.
   {
     name: 'short-cut',
     condition: 'stop',
     most: 2,
     fits: (row) =>
-      row.name.startsWith('fast leader cut') && lasts(row, row.limits.releaseMs, row.limits.patienceMs),
+      row.name.startsWith('fast leader cut') && lasts(row, row.limits.releaseMs, row.limits.lastMomentMs),
   },
-  // The same for longer, because a stalled leader's fence cannot release the lock meanwhile.
+  // The same after a stall.
   {
     name: 'leader-reset',
     condition: 'stop',
