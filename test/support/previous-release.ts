@@ -59,13 +59,17 @@ export const RELEASE_1_3 = new Release('1.3.0', '293ad038262360715674ea95f88b646
 /** The last release whose journal does not list the site's backups, and whose fence does not report that it is blind. */
 export const RELEASE_1_4 = new Release('1.4.0', '43fa6b1f92a429262770f6b2fd162af1b26ca719');
 
+/** The last release whose fence does not tell its guard the process groups of smbd. */
+export const RELEASE_1_5 = new Release('1.5.0', '818db5f17e7c4efda3f307003a5dc5b043e0a8da');
+
 /** The releases that this one has to share a lock with, oldest first. */
 export const RELEASES = [
   new Release('1.1.0', 'b9708192793047c67bdba1890585b347d020d059'),
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
-  new Release('1.5.0', '818db5f17e7c4efda3f307003a5dc5b043e0a8da'),
+  RELEASE_1_5,
+  new Release('1.6.0', '33c4314d72947f79b26b43ff8eadb52825ba1f01'),
 ];
 
 /** The latest of them. */
