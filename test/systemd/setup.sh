@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes .cache/systemd/CODENAME for Debian 12 and 13: a root file system that boots with systemd and has ctdb installed but
-# not configured. etcd and Samba are only downloaded, so that a test can install them offline and meet the servers that
-# Debian starts. Does only what is missing. Needs root.
+# not configured. etcd, Samba and GlusterFS are only downloaded, so that a test can install them offline and meet the
+# servers that Debian starts. Does only what is missing. Needs root.
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
@@ -15,12 +15,14 @@ flock 8
 . test/setup/apt.sh
 install_debian_packages iproute2 iptables util-linux
 
-downloads=(etcd-server etcd-client samba samba-vfs-modules smbclient ethtool iptables nftables rsync openssh-server)
+downloads=(etcd-server etcd-client samba samba-vfs-modules smbclient ethtool iptables nftables rsync openssh-server
+  glusterfs-server)
 packages=systemd,systemd-sysv,systemd-container,dbus,ctdb,iproute2,procps,openssl
 
+# Earlier lists stay noted, because their packages stay: a checkout of an older commit need not download again.
 download() {
   local apt=(apt-get -qy -o Dir="$root" -o Dir::State::status="$root/var/lib/dpkg/status")
-  "${apt[@]}" update && "${apt[@]}" install --download-only "${downloads[@]}" && echo "${downloads[*]}" >"$root/downloads"
+  "${apt[@]}" update && "${apt[@]}" install --download-only "${downloads[@]}" && echo "${downloads[*]}" >>"$root/downloads"
 }
 
 for codename in bookworm trixie; do
