@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
-import { Bed, SHORT } from './support/bed.ts';
+import { Bed } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
 import { makeHub } from './support/hub.ts';
 import { sendSignal } from './support/node.ts';
@@ -123,7 +123,7 @@ void describe('on a cluster of three nodes', () => {
   });
 });
 
-for (const release of SHORT ? ['bookworm'] : ['bullseye', 'bookworm', 'trixie', 'forky'])
+for (const release of ['bullseye', 'bookworm', 'trixie', 'forky'])
   void it(`the files of tunables are read as the ctdbd of ${release} reads them`, async () => {
     await makeHub();
     await using ctdb = await CtdbCluster.boot({ release, nodes: 1 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Bed, SHORT } from './support/bed.ts';
+import { Bed } from './support/bed.ts';
 import { LOCK_DIRECTORY } from './support/cluster.ts';
 import { eventNamed } from './support/events.ts';
 import { Judge } from './support/judge.ts';
@@ -107,7 +107,7 @@ void describe('CTDB 4.17 while etcd has its own troubles', () => {
     const lost = await judge.awaitLine(/Cluster lock helper terminated/);
     // The lease is 9 s, of which its holder claims 7.5.
     assert.ok(lost.atMs - fromMs < 8_000, `held on for ${lost.atMs - fromMs} ms`);
-    await delay(SHORT ? 15_000 : 60_000);
+    await delay(60_000);
     assert.deepEqual(judge.lines(/Took cluster lock/), []);
     // docs/when-it-fails.md: what opens a database waits until a node leads again.
     const open = () =>
@@ -182,7 +182,7 @@ void describe('CTDB 4.17 while etcd has its own troubles', () => {
   // The last one leaves another release of etcd behind.
   for (const name of ['member dies', 'member is frozen', 'etcd is upgraded']) {
     void it(`does not notice in a storm of recoveries: ${name}`, async (t) => {
-      for (const member of SHORT || name.startsWith('etcd') ? [0] : [0, 1, 2])
+      for (const member of name.startsWith('etcd') ? [0] : [0, 1, 2])
         await assertUnnoticed(t, eventNamed(name), member);
     });
   }

@@ -87,7 +87,7 @@ async function addressOfPort({ ctdb }, node, port) {
 }
 
 stage('the administrator turns the fence off', {}, (scene) => {
-  scene.long(
+  scene(
     'fence = no holds for a leader that runs already, and both sides grant one file',
     async (trial, play) => {
       await turnFenceOff(trial);
@@ -110,7 +110,7 @@ stage('the administrator turns the fence off', {}, (scene) => {
     },
   );
 
-  scene.long('with fence = no, the holder of a hung ctdbd is still ended', async (trial, play) => {
+  scene('with fence = no, the holder of a hung ctdbd is still ended', async (trial, play) => {
     const { leader } = trial;
     await turnFenceOff(trial);
     await play({ lost: [leader], fault: () => trial.hang(leader.ctdbd()), tolerated: WITHOUT_FENCE });
@@ -120,7 +120,7 @@ stage('the administrator turns the fence off', {}, (scene) => {
 });
 
 stage('the fence and the administrator', {}, (scene) => {
-  scene.long("an administrator's ban is not shortened", async (trial, play) => {
+  scene("an administrator's ban is not shortened", async (trial, play) => {
     const { other, network } = trial;
     const fault = async () => {
       await network.cut(other, 'nodes');
@@ -141,7 +141,7 @@ stage('the fence and the administrator', {}, (scene) => {
     await play({ lost: [other], fault, lasts });
   });
 
-  scene.long(
+  scene(
     'sessions on another port are ended, the listener and a foreign smbd are not',
     async (trial, play) => {
       const { leader, other } = trial;
@@ -165,7 +165,7 @@ stage('the fence and the administrator', {}, (scene) => {
     },
   );
 
-  scene.long(
+  scene(
     'the cluster gets a leader when the target of a handover of 1.3.0 crashes in the election',
     async (trial, play, test) => {
       const { leader, other: target, third } = trial;
@@ -204,7 +204,7 @@ stage('on CTDB 4.22, a follower is cut off', { release: 'trixie' }, (scene) => {
     // Lost storage gives an error such as EIO. So does this path, while a file that is only missing is none for CTDB.
     ['is a link into the lost storage', (file) => rm(file).then(() => symlink('/dev/null/ctdb.conf', file))],
   ])
-    scene.long(`and its ctdb.conf ${name}`, async (trial, play) => {
+    scene(`and its ctdb.conf ${name}`, async (trial, play) => {
       const { other, network } = trial;
       const fault = async () => {
         await changeFile(trial, other, 'ctdb.conf', change);

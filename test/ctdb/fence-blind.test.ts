@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { spawnTied } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
-import { Bed, SHORT } from './support/bed.ts';
+import { Bed } from './support/bed.ts';
 import { HELPER } from './support/cluster.ts';
 import { SECOND_PORT, sendSignal } from './support/node.ts';
 
@@ -27,7 +27,6 @@ const CASES = [
 ];
 
 void describe('whether the fence would find the sessions', () => {
-  if (SHORT) return;
   let bed, node;
 
   before(async () => {

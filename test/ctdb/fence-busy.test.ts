@@ -64,42 +64,39 @@ const TOOK = /^High RECLOCK latency [\d.]+s for operation/;
 const CHECKED = /^High RECLOCK latency .* daemon reclock|^Time out getting recovery lock/;
 
 stage('on a node with a high load', { tunables }, (scene) => {
-  scene.long('a follower serves on when the leader loses its power', (trial, play) =>
+  scene('a follower serves on when the leader loses its power', (trial, play) =>
     play(after(() => overload(trial, trial.other), losesPower(trial, trial.leader))),
   );
 
-  scene.long('the leader serves on when a follower loses its power', (trial, play) =>
+  scene('the leader serves on when a follower loses its power', (trial, play) =>
     play(after(() => overload(trial, trial.leader), losesPower(trial, trial.other))),
   );
 
-  scene.long('a follower that is cut off stops in time', (trial, play) =>
+  scene('a follower that is cut off stops in time', (trial, play) =>
     play(after(() => overload(trial, trial.other), followerIsCutOff(trial, 'nodes'))),
   );
 
-  scene.long(
-    `a node with ${CLIENTS} clients wins an election at its first attempt`,
-    async (trial, play, test) => {
-      const { leader, other, third, judge } = trial;
-      const fault = async () => {
-        await connectClients(trial, other);
-        // With the whole load, the start of the runtime alone takes most of the time for an answer.
-        overload(trial, other, 10);
-        for (const node of [third, leader]) {
-          trial.defer(() => node.ctdb('setleaderrole', 'on'));
-          await node.ctdb('setleaderrole', 'off');
-        }
-      };
-      const lasts = async () => {
-        const { text } = await trial.awaitLine(/^(Took|Unable to take) cluster lock/, [other]);
-        if (!text.startsWith('Took')) return;
-        await tell(leader, 'recover'); // this election is followed by no recovery
-        await trial.awaitLine(CHECKED, [other]);
-      };
-      await play({ fault, lasts });
-      for (const line of judge.lines(TOOK, [other])) test.diagnostic(line);
-      judge.assertNoComplaint();
-    },
-  );
+  scene(`a node with ${CLIENTS} clients wins an election at its first attempt`, async (trial, play, test) => {
+    const { leader, other, third, judge } = trial;
+    const fault = async () => {
+      await connectClients(trial, other);
+      // With the whole load, the start of the runtime alone takes most of the time for an answer.
+      overload(trial, other, 10);
+      for (const node of [third, leader]) {
+        trial.defer(() => node.ctdb('setleaderrole', 'on'));
+        await node.ctdb('setleaderrole', 'off');
+      }
+    };
+    const lasts = async () => {
+      const { text } = await trial.awaitLine(/^(Took|Unable to take) cluster lock/, [other]);
+      if (!text.startsWith('Took')) return;
+      await tell(leader, 'recover'); // this election is followed by no recovery
+      await trial.awaitLine(CHECKED, [other]);
+    };
+    await play({ fault, lasts });
+    for (const line of judge.lines(TOOK, [other])) test.diagnostic(line);
+    judge.assertNoComplaint();
+  });
 });
 
 const CACHE_BYTES = 20e6;
@@ -159,11 +156,11 @@ stage('with a page cache that thrashes, and vmtouch', { lock: 'ours', binaryOf }
     assert.equal(trial.judge.lines(/\[fence-failed\]$/).length, 1);
   };
 
-  scene.long('a follower serves on when the leader loses its power', (trial, play) =>
+  scene('a follower serves on when the leader loses its power', (trial, play) =>
     playThrashing(trial, play, losesPower(trial, trial.leader)),
   );
 
-  scene.long('a follower that is cut off stops in time', (trial, play) =>
+  scene('a follower that is cut off stops in time', (trial, play) =>
     playThrashing(trial, play, followerIsCutOff(trial, 'nodes')),
   );
 });

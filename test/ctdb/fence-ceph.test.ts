@@ -16,7 +16,7 @@ const SCRIPTS = {
 
 stage('with the share in CephFS, no acknowledged write is lost', ON_CEPH, (scene) => {
   for (const [name, scriptOf] of Object.entries(SCRIPTS))
-    scene.long(name, async (trial, play, test) => {
+    scene(name, async (trial, play, test) => {
       const { other, leader } = trial;
       // Ceph makes a session write back a file that a rival wants. All of any other file is in the cache alone.
       const plans = [...trial.plansOf(other, leader), ...trial.plansOf(other)];

@@ -16,24 +16,24 @@ for (const [version, release] of [
   stage(`on CTDB ${version}`, { release }, (scene) => {
     // fence-stop.test.ts cuts a follower off on the other releases.
     if (release === 'forky')
-      scene.long('a follower loses the nodes', (trial, play) => play(followerIsCutOff(trial, 'nodes')));
-    scene.long('the leader loses the nodes and etcd', (trial, play) => play(leaderIsCutOff(trial)));
+      scene('a follower loses the nodes', (trial, play) => play(followerIsCutOff(trial, 'nodes')));
+    scene('the leader loses the nodes and etcd', (trial, play) => play(leaderIsCutOff(trial)));
   });
 
 stage('with two nodes and a vote', { nodes: 2 }, (scene) => {
-  scene.long('the follower is cut off with its member', (trial, play) =>
+  scene('the follower is cut off with its member', (trial, play) =>
     play(withMemberOf(trial, trial.other, followerIsCutOff(trial, 'nodes', 'etcd'))),
   );
 
-  scene.long('the leader is cut off with its member', (trial, play) =>
+  scene('the leader is cut off with its member', (trial, play) =>
     play(withMemberOf(trial, trial.leader, leaderIsCutOff(trial))),
   );
 
-  scene.long('the nodes lose each other, and both reach etcd', (trial, play) =>
+  scene('the nodes lose each other, and both reach etcd', (trial, play) =>
     play(followerIsCutOff(trial, 'nodes')),
   );
 
-  scene.long('the leader loses its power, and the other node serves on', (trial, play) => {
+  scene('the leader loses its power, and the other node serves on', (trial, play) => {
     const { leader } = trial;
     return play(withMemberOf(trial, leader, { lost: [leader], fault: () => trial.powerOff(leader) }));
   });
@@ -44,17 +44,17 @@ stage('with five nodes', { nodes: 5 }, (scene) => {
   const split = ({ ctdb, network }, side, ...more) =>
     Promise.all(side.map((node) => network.cut(node, ...ctdb.others(...side), ...more)));
 
-  scene.long('two followers lose the three others', (trial, play) => {
+  scene('two followers lose the three others', (trial, play) => {
     const lost = [trial.other, trial.third];
     return play({ lost, fault: () => split(trial, lost) });
   });
 
-  scene.long('the leader and a follower lose the three others and etcd', (trial, play) => {
+  scene('the leader and a follower lose the three others and etcd', (trial, play) => {
     const lost = [trial.leader, trial.other];
     return play({ lost, fault: () => split(trial, lost, 'etcd') });
   });
 
-  scene.long('two followers lose each other', async (trial, play) => {
+  scene('two followers lose each other', async (trial, play) => {
     await play(halfCut(trial, trial.other, trial.third));
     assert.equal(stopsOf(trial).length, 1);
   });
@@ -72,12 +72,12 @@ stage(
   'beside a leader of the previous release',
   withPrevious((pnn) => pnn === 0),
   (scene) => {
-    scene.long('a new follower loses the nodes', (trial, play) => {
+    scene('a new follower loses the nodes', (trial, play) => {
       assert.equal(trial.leader.pnn, 0);
       return play(followerIsCutOff(trial, 'nodes'));
     });
 
-    scene.long('that leader loses its power, and nobody stops', (trial, play) => {
+    scene('that leader loses its power, and nobody stops', (trial, play) => {
       const node = trial.ctdb.node(0);
       return play({ lost: [node], fault: () => trial.powerOff(node) });
     });
@@ -88,7 +88,7 @@ stage(
   'beside followers of the previous release',
   withPrevious((pnn) => pnn !== 0),
   (scene) =>
-    scene.long('a new leader loses the nodes and etcd', (trial, play) => {
+    scene('a new leader loses the nodes and etcd', (trial, play) => {
       assert.equal(trial.leader.pnn, 0);
       return play(leaderIsCutOff(trial));
     }),
@@ -99,18 +99,15 @@ stage(
   'after an upgrade without a restart',
   withPrevious(() => true, { from: RELEASE_1_2, profile: process.env['CTDB_PROFILE'] ?? 'default' }),
   (scene) =>
-    scene.long(
-      'the leader, whose holder is of release 1.2.0, loses the nodes and etcd',
-      async (trial, play) => {
-        const { ctdb, leader } = trial;
-        await copyFile(OUR_BINARY, join(ctdb.shared, 'upgrade'));
-        for (const node of ctdb.nodes)
-          assert.equal((await node.run('mount', ['--bind', '/shared/upgrade', HELPER])).status, 0);
-        await play(leaderIsCutOff(trial));
-        assert.deepEqual(
-          stopsOf(trial).map(([pnn]) => pnn),
-          [leader.pnn],
-        );
-      },
-    ),
+    scene('the leader, whose holder is of release 1.2.0, loses the nodes and etcd', async (trial, play) => {
+      const { ctdb, leader } = trial;
+      await copyFile(OUR_BINARY, join(ctdb.shared, 'upgrade'));
+      for (const node of ctdb.nodes)
+        assert.equal((await node.run('mount', ['--bind', '/shared/upgrade', HELPER])).status, 0);
+      await play(leaderIsCutOff(trial));
+      assert.deepEqual(
+        stopsOf(trial).map(([pnn]) => pnn),
+        [leader.pnn],
+      );
+    }),
 );

@@ -68,25 +68,25 @@ for (const [where, device] of [
   ['a link without carrier', 'dead'],
 ])
   stage(`with the private addresses on ${where}`, { prepare: addressesOn(device) }, (scene) =>
-    scene.long('the others stop for a holder that they have given up', (trial, play) =>
+    scene('the others stop for a holder that they have given up', (trial, play) =>
       play(lostNodeTakesLock(trial)),
     ),
   );
 
 stage('with the fast profile', {}, (scene) => {
-  scene.long('resets for 0.7 s end the sessions of a follower', (trial, play, test) =>
+  scene('resets for 0.7 s end the sessions of a follower', (trial, play, test) =>
     playWindow(play, test, briefResets(trial, trial.other)),
   );
 
-  scene.long("resets for 0.7 s at the leader end one side's sessions", (trial, play, test) =>
+  scene("resets for 0.7 s at the leader end one side's sessions", (trial, play, test) =>
     playWindow(play, test, { ...briefResets(trial, trial.leader), mayStop: trial.ctdb.nodes }),
   );
 
-  scene.long('a follower that wakes after it was given up stops at once', (trial, play, test) =>
+  scene('a follower that wakes after it was given up stops at once', (trial, play, test) =>
     playWindow(play, test, oversleeps(trial, trial.other)),
   );
 
-  scene.long(
+  scene(
     'a fence that is restarted during a stop puts off the recovery of its node',
     async (trial, play, test) => {
       const { other } = trial;
@@ -105,7 +105,7 @@ stage('with the fast profile', {}, (scene) => {
     },
   );
 
-  scene.long(
+  scene(
     'a starting node that the others do not list leaves a free lock to them',
     async (trial, play, test) => {
       const { ctdb, network } = trial;
@@ -132,7 +132,7 @@ stage('with the fast profile', {}, (scene) => {
 });
 
 stage('with the default profile', { profile: 'default' }, (scene) => {
-  scene.long('a follower wakes from a pause of 18 s, and its network stays away', (trial, play) =>
+  scene('a follower wakes from a pause of 18 s, and its network stays away', (trial, play) =>
     play(pausedAndCutOff(trial, trial.other, () => delay(18_000))),
   );
 });
@@ -157,7 +157,7 @@ for (const settings of [
     `with ${entries.map((entry) => entry.join(' = ')).join(', ')}`,
     { profile: 'default', prepare },
     (scene) =>
-      scene.long('a follower stops before the kernel ends its connections', async (trial, play, test) => {
+      scene('a follower stops before the kernel ends its connections', async (trial, play, test) => {
         await play(followerIsCutOff(trial, 'nodes'));
         // A late stop loses records only if the recovery is quicker, so the order is judged too.
         const aheadMs = (await trial.awaitLine(GIVEN_UP)).atMs - trial.stops()[0].atMs;
@@ -171,7 +171,7 @@ stage(
   'with ControlTimeout = 15',
   { profile: 'default', tunables: { ...optionsOf('default').tunables, ControlTimeout: 15 } },
   (scene) =>
-    scene.long('one of two followers stops before smbd takes its processes for dead', (trial, play) => {
+    scene('one of two followers stops before smbd takes its processes for dead', (trial, play) => {
       const script = halfCut(trial, trial.other, trial.third);
       const lasts = async () => {
         await delay(17_000);

@@ -42,12 +42,9 @@ for (const addressesPerNode of [0, 5])
       { release, addressesPerNode },
       (scene) => {
         for (const [way, scriptOf] of Object.entries(WAYS))
-          for (const role of ['other', 'leader']) {
-            const isShort = release === 'bookworm' && addressesPerNode === 0 && way === 'ctdb stop';
-            (isShort ? scene : scene.long)(
-              `after ${way} on ${role === 'leader' ? 'the leader' : 'a follower'}`,
-              (trial, play) => makeInactive(trial, play, trial[role], scriptOf),
+          for (const role of ['other', 'leader'])
+            scene(`after ${way} on ${role === 'leader' ? 'the leader' : 'a follower'}`, (trial, play) =>
+              makeInactive(trial, play, trial[role], scriptOf),
             );
-          }
       },
     );

@@ -36,7 +36,7 @@ async function runCommand(node, command) {
 stage('a recovery takes longer than the patience of the fence', {}, (scene) => {
   let command;
 
-  scene.long('the fence logs a command, which lets the recovery end', async (trial, play, test) => {
+  scene('the fence logs a command, which lets the recovery end', async (trial, play, test) => {
     const { ctdb } = trial;
     await fillDatabase(trial);
     const lasts = async () => {
@@ -53,7 +53,7 @@ stage('a recovery takes longer than the patience of the fence', {}, (scene) => {
     await play({ mayStop: ctdb.nodes, plans, fault: () => recoverSlowly(trial), lasts });
   });
 
-  scene.long('after that command, a cut in the middle of the recovery loses nothing', async (trial, play) => {
+  scene('after that command, a cut in the middle of the recovery loses nothing', async (trial, play) => {
     const { ctdb, leader, other, network } = trial;
     assert.ok(command !== undefined, 'needs the scene before it');
     for (const node of ctdb.nodes)

@@ -57,7 +57,7 @@ for (const [version, release] of [
   ['4.22', 'trixie'],
 ])
   stage(`on CTDB ${version} with two addresses a node`, { release, addressesPerNode: 2 }, (scene) => {
-    scene.long('a node that is cut off runs releaseip for both', async (trial, play) => {
+    scene('a node that is cut off runs releaseip for both', async (trial, play) => {
       const { other, judge } = trial;
       const addresses = await other.publicAddresses();
       const released = await recordReleases(trial, other);
@@ -72,36 +72,33 @@ for (const [version, release] of [
       assert.deepEqual([seen, judge.lines(NO_RELEASEIP), suspendedOn(other)], [addresses.sort(), [], []]);
     });
 
-    scene.long(
-      'clients that connect again at once neither hang nor make smbd panic',
-      async (trial, _, test) => {
-        const { ctdb, other } = trial;
-        const panics = () => textOf(logOf(other, 'log.smbd')).match(/PANIC/g)?.length ?? 0;
-        const addresses = Array(CLIENTS_PER_ADDRESS)
-          .fill(await other.publicAddresses())
-          .flat();
-        const clients = await Clients.start(ctdb, addresses, ['keep']);
-        trial.defer(() => clients.stop());
-        trial.defer(() => tell(other, 'continue'));
-        const [before, fromMs] = [panics(), Date.now()];
-        await tell(other, 'stop');
-        await waitFor('the addresses are gone', async () => (await other.publicAddresses()).length === 0);
-        const goneAtMs = Date.now();
-        const waiting = () => clients.waitingSince(goneAtMs);
-        await waitFor('all clients write again', () => waiting() === 0, { withinMs: 45_000 }).catch(
-          () => undefined,
-        );
-        const longestS = Math.max(...clients.saw(fromMs, Date.now()).map(({ pauseS }) => pauseS));
-        const result = { hang: waiting(), panics: panics() - before };
-        test.diagnostic(`${JSON.stringify(result)}; the longest pause is ${longestS.toFixed(1)} s`);
-        await trial.end();
-        assert.deepEqual(result, { hang: 0, panics: 0 });
-      },
-    );
+    scene('clients that connect again at once neither hang nor make smbd panic', async (trial, _, test) => {
+      const { ctdb, other } = trial;
+      const panics = () => textOf(logOf(other, 'log.smbd')).match(/PANIC/g)?.length ?? 0;
+      const addresses = Array(CLIENTS_PER_ADDRESS)
+        .fill(await other.publicAddresses())
+        .flat();
+      const clients = await Clients.start(ctdb, addresses, ['keep']);
+      trial.defer(() => clients.stop());
+      trial.defer(() => tell(other, 'continue'));
+      const [before, fromMs] = [panics(), Date.now()];
+      await tell(other, 'stop');
+      await waitFor('the addresses are gone', async () => (await other.publicAddresses()).length === 0);
+      const goneAtMs = Date.now();
+      const waiting = () => clients.waitingSince(goneAtMs);
+      await waitFor('all clients write again', () => waiting() === 0, { withinMs: 45_000 }).catch(
+        () => undefined,
+      );
+      const longestS = Math.max(...clients.saw(fromMs, Date.now()).map(({ pauseS }) => pauseS));
+      const result = { hang: waiting(), panics: panics() - before };
+      test.diagnostic(`${JSON.stringify(result)}; the longest pause is ${longestS.toFixed(1)} s`);
+      await trial.end();
+      assert.deepEqual(result, { hang: 0, panics: 0 });
+    });
   });
 
 stage("with CTDB's default keepalive", { profile: 'default', addressesPerNode: 2 }, (scene) => {
-  scene.long('CTDB releases each address when etcd fails while a node is down', async (trial, _, test) => {
+  scene('CTDB releases each address when etcd fails while a node is down', async (trial, _, test) => {
     const { leader, other, third, judge } = trial;
     const survivors = [leader, other];
     const countIs = (count) => async () =>
@@ -127,7 +124,7 @@ stage("with CTDB's default keepalive", { profile: 'default', addressesPerNode: 2
   });
 
   // CTDB's race is rare. NoIPFailback has the same effect on one takeover run.
-  scene.long("a node that a recovery's takeover run leaves out gets addresses again", async (trial) => {
+  scene("a node that a recovery's takeover run leaves out gets addresses again", async (trial) => {
     const { leader, other } = trial;
     await leader.ctdb('setvar', 'NoIPFailback', '1');
     for (const command of ['disable', 'enable', 'ipreallocate']) await other.ctdb(command);
@@ -142,7 +139,7 @@ stage("with CTDB's default keepalive", { profile: 'default', addressesPerNode: 2
 });
 
 stage("with smbd as a shell's job", WITHOUT_SMBD, (scene) =>
-  scene.long('a stop ends the sessions, but neither smbd nor the script', async (trial, play) => {
+  scene('a stop ends the sessions, but neither smbd nor the script', async (trial, play) => {
     const scripts = [];
     for (const node of trial.ctdb.nodes) {
       const entry = node.entry('bash', ['-c', 'set -m; smbd --daemon --foreground --no-process-group & fg']);
@@ -175,7 +172,7 @@ stage('a client that has just connected', { addressesPerNode: 2 }, (scene) => {
     },
   };
   for (const [name, fault] of Object.entries(faults))
-    scene.long(`while ${name} is reset after the takeover`, async (trial, _, test) => {
+    scene(`while ${name} is reset after the takeover`, async (trial, _, test) => {
       const { ctdb, other, judge } = trial;
       const [address] = await other.publicAddresses();
       await fault(trial, other);
@@ -189,7 +186,7 @@ stage('a client that has just connected', { addressesPerNode: 2 }, (scene) => {
 });
 
 stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
-  scene.long('the fence removes the addresses that are left, IPv6 too, and says so', async (trial, play) => {
+  scene('the fence removes the addresses that are left, IPv6 too, and says so', async (trial, play) => {
     const { other, judge } = trial;
     const address = 'fd00:67::1';
     await addAddress(other, address);
@@ -203,7 +200,7 @@ stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
     await other.ctdb('delip', address);
   });
 
-  scene.long(
+  scene(
     'a suspended session that has locked a record does not make a short ban a long one',
     async (trial, play) => {
       const { other, leader } = trial;
@@ -224,7 +221,7 @@ stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
 // The leader's takeover run fails while a stopped node still releases an address, and two such runs cost a ban of 300 s.
 stage('with five addresses a node, and a second for each release', { addressesPerNode: 5 }, (scene) => {
   for (const role of ['leader', 'other'])
-    scene.long(
+    scene(
       `CTDB does not ban ${role === 'leader' ? 'a leader' : 'a follower'} that is stopped`,
       async (trial, play, test) => {
         const node = trial[role];
@@ -244,7 +241,7 @@ stage('with five addresses a node, and a second for each release', { addressesPe
 });
 
 stage('with 2,000 stand-ins for sessions', WITHOUT_SMBD, (scene) =>
-  scene.long('the last is suspended before the recovery after ctdb stop ends', async (trial, _, test) => {
+  scene('the last is suspended before the recovery after ctdb stop ends', async (trial, _, test) => {
     const { leader, other } = trial;
     await other.ctdb('attach', 'sessions.tdb');
     const database = `/var/lib/ctdb/volatile/sessions.tdb.${other.pnn}`;

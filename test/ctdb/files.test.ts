@@ -1,7 +1,6 @@
 // Samba's smbd on the nodes, and its clients, while the lock and the nodes come and go.
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { SHORT } from './support/bed.ts';
 import { eventNamed } from './support/events.ts';
 import { Scene } from './support/scene.ts';
 
@@ -33,8 +32,7 @@ void describe('clients of smbd', () => {
     await scene[Symbol.asyncDispose]();
   });
 
-  const events = SHORT ? ['etcd is silent', 'helper gets SIGKILL', 'leader dies'] : EVENTS;
-  for (const event of events.map(eventNamed)) {
+  for (const event of EVENTS.map(eventNamed)) {
     void it(`find every record that was acknowledged, once and whole: ${event.name}`, async () => {
       const { seen } = await scene.play(event);
       const hung = seen.filter(({ isHit, pauseS }) => !isHit && pauseS > event.seconds + CLIENT_TIMEOUT_S);

@@ -51,13 +51,13 @@ async function proveOpenFile({ clientMachine, publicAddresses: [address] }) {
 }
 
 stage('on GlusterFS', ON_GLUSTER, (scene) => {
-  scene.long("the guide's proof of an open file passes", async ({ ctdb }) => {
+  scene("the guide's proof of an open file passes", async ({ ctdb }) => {
     await serveVolume(ctdb);
     assert.deepEqual(await proveOpenFile(ctdb), Array(2).fill('NT_STATUS_SHARING_VIOLATION'));
   });
 
   for (const [name, volume] of Object.entries(MISTAKES))
-    scene.long(`the proof fails if ${name}`, async ({ ctdb }) => {
+    scene(`the proof fails if ${name}`, async ({ ctdb }) => {
       await serveVolume(ctdb, volume);
       // The second node has deleted the open file, so the third finds none.
       assert.deepEqual(await proveOpenFile(ctdb), ['NT_STATUS_NO_SUCH_FILE']);
@@ -75,12 +75,12 @@ stage('on GlusterFS', ON_GLUSTER, (scene) => {
       return outcomes;
     };
 
-    scene.long(`no record is lost when ${name}`, async (trial, play) => {
+    scene(`no record is lost when ${name}`, async (trial, play) => {
       await serveVolume(trial.ctdb, volumeOf(trial));
       await playOn(trial, play);
     });
 
-    scene.long(`records are lost with the default of ${setting} when ${name}`, async (trial, play) => {
+    scene(`records are lost with the default of ${setting} when ${name}`, async (trial, play) => {
       await serveVolume(trial.ctdb, { ...volumeOf(trial), without: setting });
       const outcomes = await playOn(trial, play, ['records lost']);
       assert.ok(outcomes.some(({ lost }) => lost > 0));

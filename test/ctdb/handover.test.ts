@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test';
 import { PROFILES } from '../../src/ctdb/profiles.ts';
 import { RELEASE_1_3 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
-import { Bed, SHORT, startEtcd } from './support/bed.ts';
+import { Bed, startEtcd } from './support/bed.ts';
 import { HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
 import { eventNamed } from './support/events.ts';
 import { Judge } from './support/judge.ts';
@@ -209,59 +209,57 @@ void describe('handover', () => {
   });
 });
 
-if (!SHORT) {
-  for (const release of ['trixie', 'forky'])
-    void it(`handover moves the lead with the CTDB of ${release}`, async (test) => {
-      await using bed = await Bed.make({ release });
-      await assertMoves(bed.ctdb, test);
-    });
-
-  void it('the cluster gets a leader when the target of a handover crashes', async () => {
-    await using bed = await Bed.make();
-    const { ctdb } = bed;
-    const leader = await ctdb.allOk();
-    const [here, target] = ctdb.others(leader);
-    const judge = new Judge(ctdb);
-    sendSignal(target.recoverd().pid, 'SIGSTOP');
-    const running = handover(here, '--to', String(target.pnn));
-    await judge.awaitLine(/^Releasing cluster lock/, [leader]);
-    target.killEverything();
-    const { status, id } = await running;
-    assert.deepEqual([status, id], [2, 'handover-failed']);
-    await ctdb.allOk([leader, here]);
+for (const release of ['trixie', 'forky'])
+  void it(`handover moves the lead with the CTDB of ${release}`, async (test) => {
+    await using bed = await Bed.make({ release });
+    await assertMoves(bed.ctdb, test);
   });
 
-  void it('nodes of 1.3.0 and new ones hand over in both directions, by the command of each', async (test) => {
-    const old = await RELEASE_WITH_ROLES.build();
-    await using bed = await Bed.make({ binaryOf: (pnn) => (pnn === 0 ? old : undefined) });
-    const { ctdb } = bed;
-    const [oldNode, newNode] = ctdb.nodes;
-    for (const here of [newNode, oldNode])
-      for (const target of [newNode, oldNode, ctdb.node(2)]) {
-        const { status, leader, tookMs } = await handover(here, '--to', String(target.pnn));
-        test.diagnostic(`on node ${here.pnn} to node ${target.pnn}: ${Math.round(tookMs)} ms`);
-        assert.deepEqual([status, leader], [0, target.pnn]);
-        assert.equal(await ctdb.allOk(), target);
-      }
-    assert.ok(await allMayLead(ctdb));
-  });
+void it('the cluster gets a leader when the target of a handover crashes', async () => {
+  await using bed = await Bed.make();
+  const { ctdb } = bed;
+  const leader = await ctdb.allOk();
+  const [here, target] = ctdb.others(leader);
+  const judge = new Judge(ctdb);
+  sendSignal(target.recoverd().pid, 'SIGSTOP');
+  const running = handover(here, '--to', String(target.pnn));
+  await judge.awaitLine(/^Releasing cluster lock/, [leader]);
+  target.killEverything();
+  const { status, id } = await running;
+  assert.deepEqual([status, id], [2, 'handover-failed']);
+  await ctdb.allOk([leader, here]);
+});
 
-  void it('the cluster has a leader again after a former one has woken from a hang', async (test) => {
-    const { config: settings, ...timing } = PROFILES.fast;
-    await using scene = await Scene.make({ settings, ...timing });
-    const judge = new Judge(scene.ctdb);
-    const hang = eventNamed('leader hangs');
-    const { leaderS } = await scene.play(hang);
-    test.diagnostic(judge.lines(/\[lost-/).join('\n'));
-    test.diagnostic(`a leader after ${leaderS?.toFixed(1)} s`);
-    assert.ok(leaderS < hang.seconds, 'another node leads before it wakes');
-    await judge.assertTidy(scene.leader);
-    assert.deepEqual(scene.doubleClaims(), []);
-  });
+void it('nodes of 1.3.0 and new ones hand over in both directions, by the command of each', async (test) => {
+  const old = await RELEASE_WITH_ROLES.build();
+  await using bed = await Bed.make({ binaryOf: (pnn) => (pnn === 0 ? old : undefined) });
+  const { ctdb } = bed;
+  const [oldNode, newNode] = ctdb.nodes;
+  for (const here of [newNode, oldNode])
+    for (const target of [newNode, oldNode, ctdb.node(2)]) {
+      const { status, leader, tookMs } = await handover(here, '--to', String(target.pnn));
+      test.diagnostic(`on node ${here.pnn} to node ${target.pnn}: ${Math.round(tookMs)} ms`);
+      assert.deepEqual([status, leader], [0, target.pnn]);
+      assert.equal(await ctdb.allOk(), target);
+    }
+  assert.ok(await allMayLead(ctdb));
+});
 
-  void it('handover refuses CTDB 4.13', async () => {
-    await using bed = await Bed.make({ release: 'bullseye' });
-    const { status, id } = await handover(bed.ctdb.node(0));
-    assert.deepEqual([status, id], [1, 'handover-version']);
-  });
-}
+void it('the cluster has a leader again after a former one has woken from a hang', async (test) => {
+  const { config: settings, ...timing } = PROFILES.fast;
+  await using scene = await Scene.make({ settings, ...timing });
+  const judge = new Judge(scene.ctdb);
+  const hang = eventNamed('leader hangs');
+  const { leaderS } = await scene.play(hang);
+  test.diagnostic(judge.lines(/\[lost-/).join('\n'));
+  test.diagnostic(`a leader after ${leaderS?.toFixed(1)} s`);
+  assert.ok(leaderS < hang.seconds, 'another node leads before it wakes');
+  await judge.assertTidy(scene.leader);
+  assert.deepEqual(scene.doubleClaims(), []);
+});
+
+void it('handover refuses CTDB 4.13', async () => {
+  await using bed = await Bed.make({ release: 'bullseye' });
+  const { status, id } = await handover(bed.ctdb.node(0));
+  assert.deepEqual([status, id], [1, 'handover-version']);
+});

@@ -2,7 +2,6 @@
 // So the steps of a release run this file alone.
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SHORT } from './support/bed.ts';
 import { Judge } from './support/judge.ts';
 import { sendSignal } from './support/node.ts';
 import { Scene } from './support/scene.ts';
@@ -11,7 +10,7 @@ void it('has a leader without another round of CTDB when the helper is killed in
   await using scene = await Scene.make();
   const { ctdb } = scene;
   let leader = await ctdb.allOk();
-  for (let round = 0; round < (SHORT ? 3 : 10); round += 1) {
+  for (let round = 0; round < 10; round += 1) {
     const judge = new Judge(ctdb);
     const holder = leader.holder();
     assert.ok(holder !== undefined);

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { startEtcd, SHORT } from './support/bed.ts';
+import { startEtcd } from './support/bed.ts';
 import { CtdbCluster, HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
 import { Judge } from './support/judge.ts';
 import { forceRecoveries } from './support/recoveries.ts';
 import { waitFor } from '../support/wait.ts';
 
 void describe('the lock string of CTDB 4.17', () => {
-  for (const lockArguments of SHORT ? ['-vvv'] : ['-v', '-vvv']) {
+  for (const lockArguments of ['-v', '-vvv']) {
     void it(`may end in ${lockArguments}, and what the helper says stands whole in the log`, async () => {
       await using etcd = await startEtcd();
       await using ctdb = await CtdbCluster.start({ etcd, lockArguments });

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
 import { ADDED_RELEASES, DEFAULT_RELEASE, etcdVersion } from '../support/etcd-programs.ts';
 import { waitFor } from '../support/wait.ts';
-import { SHORT, startEtcd } from './support/bed.ts';
+import { startEtcd } from './support/bed.ts';
 import { CtdbCluster, LOCK_DIRECTORY } from './support/cluster.ts';
 import { eventNamed } from './support/events.ts';
 import { CTDB_COMPLAINTS, Judge } from './support/judge.ts';
@@ -12,7 +12,7 @@ import { CTDB_RELEASES, sendSignal } from './support/node.ts';
 import { forceRecoveries, tellRecoveries } from './support/recoveries.ts';
 import { Scene } from './support/scene.ts';
 
-const RECOVERIES = SHORT ? 5 : 20;
+const RECOVERIES = 20;
 
 const RELEASES = { trixie: '4.22', forky: '4.25' };
 

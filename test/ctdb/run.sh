@@ -4,7 +4,7 @@
 #
 # Usage: test/ctdb/run.sh test [--short] [--jobs N] [FILE…]
 #        test/ctdb/run.sh compare|soak|cost [ARGUMENTS]
-#   --short   fewer repetitions
+#   --short   of fence.test.ts, only the scenes that .ci/run plays
 #   --jobs N  so many files at a time, each in namespaces of its own; 1 unless said otherwise, because the tests measure
 #             time, and three nodes with their etcd keep two cores busy at moments
 # CTDB_HELPER names another binary. CTDB_PROFILE=default, CTDB_LOCK=fcntl and CTDB_FENCE=no change the clusters of the
@@ -41,10 +41,10 @@ roots_of() {
       *) names="$release|forky|CTDB_RELEASES" ;;
     esac
     if grep -qE "$names" "$@"; then echo "$release"; fi
-    # A stage has smbd, and the short scenes are all on bookworm.
-    if [ "${CTDB_TESTS-}" != short ] && grep -qzE "/stage\.ts.*$release" "$@"; then echo "$release-smbd"; fi
+    # A stage has smbd.
+    if grep -qzE "/stage\.ts.*$release" "$@"; then echo "$release-smbd"; fi
   done
-  if [ "${CTDB_TESTS-}" != short ] && [[ $* == *fence-ceph* ]]; then echo bookworm-ceph; fi
+  if [[ $* == *fence-ceph* ]]; then echo bookworm-ceph; fi
   if [[ $* == *gluster.test* ]]; then echo bookworm-gluster; fi
 }
 

@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { waitFor } from '../support/wait.ts';
-import { optionsOf, SHORT, startEtcd } from './support/bed.ts';
+import { optionsOf, startEtcd } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
 import { BANNED } from './support/log.ts';
 
@@ -20,7 +20,7 @@ const boot = (options) =>
   CtdbCluster.boot({ etcd, lockArguments: `--name START${(clusters += 1)}`, ...options });
 
 // CTDB 4.13 has no leader timeout, and gets its tunables only after the start.
-for (const release of SHORT ? ['bookworm'] : ['bookworm', 'trixie', 'bullseye'])
+for (const release of ['bookworm', 'trixie', 'bullseye'])
   void it(`${release}: one node of three waits as long as it says, and then leads without a ban`, async () => {
     const fast = optionsOf('fast');
     await using ctdb = await boot({ release, ...fast });
@@ -46,7 +46,7 @@ for (const release of SHORT ? ['bookworm'] : ['bookworm', 'trixie', 'bullseye'])
   });
 
 void describe('a cold start with the default profile', () => {
-  for (const count of SHORT ? [] : [3, 2, 1])
+  for (const count of [3, 2, 1])
     void it(`of ${count} of three nodes ${count === 1 ? 'waits' : 'does not wait'}`, async (test) => {
       await using ctdb = await boot({ files: true, ...optionsOf('default') });
       const nodes = ctdb.nodes.slice(0, count);

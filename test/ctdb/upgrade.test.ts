@@ -7,7 +7,7 @@ import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { inspectFenceProgram } from '../../src/inspect/fence-program.ts';
 import { RELEASE_1_3, RELEASE_1_4 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
-import { Bed, SHORT, startEtcdWithV2 } from './support/bed.ts';
+import { Bed, startEtcdWithV2 } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
 import { Judge } from './support/judge.ts';
 import { OUR_BINARY } from './support/node.ts';
@@ -39,7 +39,7 @@ void it('a node that was upgraded leaves the lock to the Python helper, and take
   assert.equal(await ctdb.allOk([upgraded]), upgraded);
 });
 
-for (const release of SHORT ? [] : [RELEASE_1_3, RELEASE_1_4])
+for (const release of [RELEASE_1_3, RELEASE_1_4])
   void it(
     `after an upgrade from ${release.version}, check warns until CTDB is restarted`,
     { skip: release.lacking },

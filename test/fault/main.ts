@@ -13,13 +13,12 @@ import { runScenario } from './run-scenario.ts';
 import { RELEASE_SCENARIOS, SCENARIOS } from './scenarios.ts';
 
 const USAGE = `Usage: npm run faults -- [--list] [--scenario NAME]... [--etcd RELEASE|all] [--by-release]
-         [--short] [--again] [--jobs N] [--repeat N] [--setting KEY=VALUE]... [--program FILE] [--out DIR]
+         [--again] [--jobs N] [--repeat N] [--setting KEY=VALUE]... [--program FILE] [--out DIR]
        npm run faults -- --random [--minutes N] [--seed S] [--etcd ...] [--out DIR]
 
 Runs the packed helper on three contenders against three members of etcd, in network namespaces of their own, and
 injects faults. Needs root. Writes results.json, table.md and one history per scenario into DIR.
 
-  --short    leases of 5 s instead of 9 s, and fewer repetitions; for CI
   --again    a scenario that did not hold is run once more with the machine to itself, unless there was an overlap
   --jobs     how many scenarios run at the same time, each in its own cluster (3)
   --etcd     ${ETCD_RELEASES.join(', ')}; ETCD_DIR_<LABEL>=DIR adds another, whose programs are in DIR
@@ -39,7 +38,6 @@ const { values: options } = parseArgs({
     program: { type: 'string' },
     repeat: { type: 'string', default: '1' },
     setting: { type: 'string', multiple: true, default: [] },
-    short: { type: 'boolean', default: false },
     again: { type: 'boolean', default: false },
     jobs: { type: 'string', default: '3' },
     out: { type: 'string', default: fileURLToPath(new URL('../../.cache/faults', import.meta.url)) },
@@ -134,9 +132,9 @@ async function main() {
   mkdirSync(options.out, { recursive: true });
 
   const releases = releasesOf(options.etcd);
-  const times = options.short ? { lockTtl: 5, refresh: 1 } : { lockTtl: 9, refresh: 2 };
+  const times = { lockTtl: 9, refresh: 2 };
   const settings = Object.fromEntries(options.setting.map((line) => line.split(/=(.*)/s, 2)));
-  const shared = { program, settings, isShort: options.short, ...times };
+  const shared = { program, settings, ...times };
   const startedAt = new Date();
   const runs = Array.from({ length: Number(options.repeat) }, (_, index) => index + 1);
   const work = runs.flatMap((run) =>

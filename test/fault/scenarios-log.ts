@@ -12,7 +12,7 @@ const KEPT_MS = 3_000;
 /** Stalls the disks of these members for some lengths in turn; says at which the lock was lost. */
 async function stallInTurn(world, members) {
   await world.settle();
-  const lengthsMs = (world.options.isShort === true ? [1, 2] : [1, 2, 3, 4, 5, 6]).map((s) => s * 1_000);
+  const lengthsMs = [1, 2, 3, 4, 5, 6].map((s) => s * 1_000);
   for (const stallMs of lengthsMs) {
     // At no particular moment between two renewals.
     await world.pause(4_000 + Math.random() * 2_000);
@@ -79,7 +79,7 @@ export const LOG_SCENARIOS = [
     expectation:
       'while the lock is held: one raft entry for each transaction of a renewal, no revision, no watch event',
     run: async (world) => {
-      const forMs = world.options.isShort === true ? 20_000 : 60_000;
+      const forMs = 60_000;
       const holder = world.node(0);
       const { answer = '' } = await holder.take();
       world.expect(`the take answers 0, not ${answer}`, answer === '0');

@@ -7,12 +7,10 @@ import { fileURLToPath } from 'node:url';
 import { run } from '../support/processes.ts';
 
 export const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
-const ALL = ['bookworm', 'trixie', 'forky'];
-const isShort = process.env['PACKAGE_TESTS'] === 'short';
 /** The releases with ctdb that are tried. */
-export const RELEASES = isShort ? ['bookworm'] : ALL;
+export const RELEASES = ['bookworm', 'trixie', 'forky'];
 /** And those without: bullseye is the oldest that Debian's mirrors still have, with glibc 2.31 and GCC 10. */
-export const CLEAN_RELEASES = isShort ? RELEASES : ['bullseye', ...ALL];
+export const CLEAN_RELEASES = ['bullseye', ...RELEASES];
 
 export const HELPER = '/usr/libexec/ctdb/ctdb_etcd_lock';
 export const CONFIG = '/etc/ctdb/etcd';

@@ -13,11 +13,6 @@ cd "$checkout"
 [ "$(id -u)" -eq 0 ] || fail 'the tests of the packages need root: dpkg, rpm and chroot do'
 releases=(bookworm trixie forky)
 oldest=bullseye
-# For "run.sh --short".
-if [ "${PACKAGE_TESTS-}" = short ]; then
-  releases=(bookworm)
-  oldest=
-fi
 
 test/ctdb/setup.sh "$@" "${releases[@]}"
 
@@ -52,7 +47,7 @@ fetch_ctdb() {
 
 mkdir -p "$cache/package"
 mirror=$(debian_mirror)
-if [ -n "$oldest" ]; then make_clean_root "$oldest"; fi
+make_clean_root "$oldest"
 for release in "${releases[@]}"; do
   make_clean_root "$release"
   fetch_ctdb "$release"

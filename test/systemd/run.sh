@@ -2,9 +2,8 @@
 # What `npm run test:systemd` runs: `init` and `join` on nodes that boot with systemd, from the DEB. The nodes are
 # containers on a network that leads nowhere else.
 #
-# Usage: [DEB=FILE] test/systemd/run.sh [--short] [--OPTION=OF-node-test…] [TEST-FILE…]
-#   DEB      the package to test; without it, one is built
-#   --short  only the first scene: from bare nodes to a healthy cluster on Debian 12
+# Usage: [DEB=FILE] test/systemd/run.sh [--OPTION=OF-node-test…] [TEST-FILE…]
+#   DEB  the package to test; without it, one is built
 # Each run has its own network and control group, so several can go side by side. One that fails keeps the journals
 # of its nodes in .cache/systemd/logs.
 set -euo pipefail
@@ -15,7 +14,6 @@ cd "$checkout"
 options=() files=()
 for argument; do
   case $argument in
-    --short) options+=('--test-name-pattern=^Debian 12 the first day') files+=(test/systemd/cluster.test.ts) ;;
     -*) options+=("$argument") ;;
     *) files+=("$argument") ;;
   esac

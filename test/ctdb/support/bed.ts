@@ -5,7 +5,7 @@ import { Clients } from './clients.ts';
 import { CtdbCluster } from './cluster.ts';
 import { ETCD_ADDRESSES, makeHub } from './hub.ts';
 
-/** `npm run test:ctdb -- --short`: the same tests with fewer repetitions, for every change. */
+/** `npm run test:ctdb -- --short`: the round of fence.test.ts that `.ci/run` plays. */
 export const SHORT = process.env['CTDB_TESTS'] === 'short';
 
 /** The options of a cluster with that timing profile. */
