@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
-import { inPidNamespace, mayChroot } from '../support/namespaces.ts';
+import { inOwnMounts, inPidNamespace, mayChroot } from '../support/namespaces.ts';
 import { runChecked } from '../support/processes.ts';
 import { assertWithin, AT_ONCE_MS, RELEASE_MS } from '../support/real-time.ts';
 
@@ -144,7 +144,9 @@ void describe('whatever CTDB’s environment is', () => {
   }
 
   test('an empty environment, with -c: nothing else is needed', async () => {
-    await using bench = await LockBench.make(cluster);
+    // Without CTDB_BASE the helper looks for the list of nodes in /etc/ctdb.
+    const wrap = inOwnMounts('if [ -d /etc/ctdb ]; then mount -t tmpfs tmpfs /etc/ctdb; fi');
+    await using bench = await LockBench.make(cluster, {}, wrap);
     const holder = await bench.hold({ args: ['-c', bench.configFile], environment: {} });
     assert.equal((await holder.release()).status, 0);
     assert.equal(holder.stderr, '');

@@ -4,16 +4,19 @@ import { run } from './processes.ts';
 import { patienceMs } from './real-time.ts';
 import { waitFor } from './wait.ts';
 
+// Without it a command would read the machine's /etc/ctdb. test/run.sh sets the same for programs that inherit theirs.
+const NO_CTDB = { CTDB_BASE: '/nonexistent/ctdb' };
+
 /** Runs the packed binary as an administrator does whose output goes into a pipe. */
 export function runAdmin(args, env) {
-  return run(helperProgram(), args, { env: { ...env } });
+  return run(helperProgram(), args, { env: { ...NO_CTDB, ...env } });
 }
 
 /** Runs it on a terminal of its own (script(1)), types `typed`, and resolves to all that the terminal showed. */
 export async function runOnTerminal(args, env, typed) {
   const command = [helperProgram(), ...args].map((word) => `'${word}'`).join(' ');
   const child = spawn('script', ['-qefc', command, '/dev/null'], {
-    env: { ...env, SHELL: '/bin/sh', TERM: 'xterm' },
+    env: { ...NO_CTDB, ...env, SHELL: '/bin/sh', TERM: 'xterm' },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   let shown = '';
