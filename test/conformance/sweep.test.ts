@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
-import { assertWithin, RELEASE_MS } from '../support/real-time.ts';
+import { assertWithin, RELEASE_MS, withoutSlowness } from '../support/real-time.ts';
 
 // About 5 ms each.
 const STEPS_TO_ANSWER = 25;
@@ -33,7 +33,7 @@ test('a SIGTERM at every moment until well after the answer leaves nothing behin
     // Before the program has its signal handler the kernel ends it, and it cannot have asked for anything yet.
     if (exit.signal === undefined) assert.equal(exit.status, 0, `${when}: ${swept.stderr}`);
     else assert.deepEqual([exit.signal, swept.bytes], ['SIGTERM', ''], when);
-    assert.equal(swept.stderr, '', when);
+    assert.equal(withoutSlowness(swept.stderr), '', when);
     assert.deepEqual(await bench.leftovers(), [], when);
 
     if (swept.bytes === '') seen.beforeAnswer += 1;

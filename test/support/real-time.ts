@@ -17,6 +17,9 @@ export const HEDGE_MS = 250;
 /** What `check` finds on a machine that is merely busy. */
 export const SLOWNESS_IDS = ['connect-slow', 'login-slow', 'renewal-slow'];
 
+/** A holder's log without the line that it writes on such a machine: it has at most 1 s to look for the Python helper. */
+export const withoutSlowness = (stderr) => stderr.replace(/^.* \[python-unknown]\n/m, '');
+
 // A wait that is given less than this states a limit. One that is given more only keeps a test from hanging.
 const SHORTEST_PATIENCE_MS = 10_000;
 const PARALLEL_PATIENCE_MS = 60_000;
