@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { readFenceReport } from '../../src/fence/report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { removeAddresses } from '../../src/fence/stop/addresses.ts';
@@ -14,7 +15,7 @@ import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../support/co
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { freePort } from '../support/ports.ts';
-import { isRunning, processState, run, runChecked } from '../support/processes.ts';
+import { childrenOf, isRunning, processState, run, runChecked } from '../support/processes.ts';
 
 const THIS_NODE = 0xf0000001;
 const [DISCONNECTED, STOPPED] = [0x1, 0x20];
@@ -208,6 +209,22 @@ void describe('the fence', { concurrency: 4 }, () => {
       assert.deepEqual([alive(own), alive(foreign)], [['listener', 'notifyd'], ALL_OF_SMBD]);
     });
 
+  test("suspends a session that a shell's job forks after the first search", async () => {
+    await using ctdbd = await FakeCtdbd.start({});
+    const smbd = await ctdbd.startSmbd(undefined, SHELL_JOB);
+    const sessions = new Sessions(ctdbd.process.pid, assert.fail);
+    sessions.suspend();
+    try {
+      process.kill(smbd.listener, 'SIGUSR1');
+      const isNew = (pid) => !Object.values(smbd).includes(pid);
+      const later = await ctdbd.until('a client connects', () => childrenOf(smbd.listener).find(isNew));
+      sessions.suspend();
+      await ctdbd.until('its session is suspended', () => processState(later) === 'T');
+    } finally {
+      sessions.end(false);
+    }
+  });
+
   test('leaves nothing of smbd suspended when its listener is killed meanwhile', async () => {
     await using ctdbd = await FakeCtdbd.start({});
     const smbd = await ctdbd.startSmbd(undefined, { detached: true });
@@ -370,6 +387,29 @@ void describe('the fence', { concurrency: 4 }, () => {
         fence === 'yes' ? [false, 6, PUBLIC_ADDRESSES] : [true, 0, []],
       );
     });
+
+  test('does not take its own stall for a hang of ctdbd, whose answer waits unread', async () => {
+    await using ctdbd = await startNode();
+    const [smbd, fence] = [await ctdbd.startSmbd(), await ctdbd.fence()];
+    ctdbd.set(SHORT_KEEPALIVE);
+    await ctdbd.rounds(6);
+    ctdbd.set({ clientToStall: fence.pid });
+    try {
+      await ctdbd.until('the fence stalls', () => processState(fence.pid) === 'T');
+      await delay(6_000); // the whole keepalive
+    } finally {
+      process.kill(fence.pid, 'SIGCONT');
+    }
+    await ctdbd.rounds(3);
+    assert.deepEqual([ctdbd.lines('fence-ctdbd'), ctdbd.state.bans, alive(smbd)], [[], 0, ALL_OF_SMBD]);
+  });
+
+  test('asks all nodes for a takeover run, because only the leader acts on it', async () => {
+    await using ctdbd = await FakeCtdbd.start({});
+    using own = connectTo(ctdbd.socket);
+    own.client.askForTakeoverRun(0);
+    assert.equal(await ctdbd.until('the request has come', () => ctdbd.state.takeoverRuns[0]), 'all');
+  });
 
   test('is started again when it is killed, and so is its shell', async () => {
     await using ctdbd = await startNode();

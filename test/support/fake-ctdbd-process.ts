@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { openSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { processState } from './processes.ts';
 
 const [directory] = process.argv.slice(2);
 writeFileSync('/proc/self/comm', 'ctdbd');
@@ -26,6 +27,10 @@ const state = {
   ...{ bans: 0, checks: 0, deferredS: 0, addressesOn: [0, 1], resignations: 0, clients: 2 },
   /** The controls and broadcasts of elections, such as `recovery mode to all`, `call to this` or `0 to this`. */
   election: [],
+  /** Where each request for a takeover run went. */
+  takeoverRuns: [],
+  /** The pid of a client that is suspended at its next check, so that the answer waits unread. */
+  clientToStall: null,
 };
 const change = (changes) => process.send({ state: Object.assign(state, changes) });
 
@@ -42,12 +47,21 @@ const NAMES = { 0xf0000001: 'this', 0xf0000004: 'all', 0xffffffff: 'call' };
 const noteElection = (what, to) =>
   void change({ election: [...state.election, `${NAMES[what] ?? what} to ${NAMES[to] ?? to}`] });
 
+function stallClient() {
+  // First it has to wait for the answer, or it would read that as soon as it goes on.
+  while (processState(state.clientToStall) === 'R');
+  process.kill(state.clientToStall, 'SIGSTOP');
+  while (['R', 'S'].includes(processState(state.clientToStall)));
+  change({ clientToStall: null });
+}
+
 /** By opcode: the data of the reply, or its status. */
 const CONTROLS = {
   3: () => state.clients,
   1: () => u32(1, Number(state.generation === 1), 0),
   5: () => u32(state.generation, state.vnnMap.length, ...state.vnnMap),
   15: () => {
+    if (state.clientToStall !== null) stallClient();
     change({ checks: state.checks + 1 });
     return Number(state.generation === 1);
   },
@@ -93,6 +107,7 @@ function serve(socket, packet) {
     const [srvid, data] = [packet.subarray(32, 40), packet.subarray(44, 44 + packet.readUInt32LE(40))];
     if (srvid.equals(u32(0, 0xfb040000))) change({ deferredS: data.readUInt32LE(16) });
     else if (srvid.equals(u32(0, 0xf1000000))) change({ resignations: state.resignations + 1 });
+    else if (srvid.equals(u32(0, 0xfb000000))) change({ takeoverRuns: [...state.takeoverRuns, NAMES[to]] });
     else if (srvid.equals(u32(0, 0xf1010000))) noteElection(data.readUInt32LE(0), to);
     if (to >= 0xf0000000) deliver(srvid, data);
     return;

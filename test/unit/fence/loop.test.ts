@@ -38,7 +38,7 @@ function run({
 }) {
   let nowMs = 0;
   let onView, told, goneAtMs;
-  const [actions, reports, owed, reads] = [[], [], [], []];
+  const [actions, reports, owed, reads, searches] = [[], [], [], [], []];
   const stall = (place) => {
     if (place === stallsAt && nowMs >= 3_000 && nowMs < 6_000) nowMs += 10_000;
   };
@@ -68,6 +68,7 @@ function run({
       findListeners: ignore,
       tickleClients: ignore,
       suspendSessions: () => {
+        searches.push(nowMs);
         if (goneAtMs === undefined) note('suspend')();
         goneAtMs ??= nowMs + releaseMs;
       },
@@ -98,7 +99,7 @@ function run({
     if (isLockFree) onView?.({ sentAtMs: nowMs });
   }
   const timesOf = (wanted) => actions.flatMap(([atMs, action]) => (action === wanted ? atMs : []));
-  return { actions, reports, timesOf };
+  return { actions, reports, searches, timesOf };
 }
 
 const hangsAfterFirstAnswer = (atMs) => (atMs === 0 ? {} : undefined);
@@ -112,6 +113,12 @@ test('the sessions of a hung ctdbd stop at once, and are killed when its address
     [4_250, 'fence-ctdbd'],
     [4_500, 'kill'],
   ]);
+});
+
+test('the search for sessions is repeated at each step of a suspension, because a listener may run on', () => {
+  const stateAt = (atMs) => (atMs < 1_000 ? {} : { ...INACTIVE, isStopped: true });
+  const { searches, timesOf } = run({ ms: 3_000, stateAt, releaseMs: 1_000 });
+  assert.deepEqual([[...new Set(searches)], timesOf('kill')[0]], [[1_000, 1_250, 1_500, 1_750], 2_000]);
 });
 
 test('no session stays suspended when ctdbd wakes before that step', () => {

@@ -132,6 +132,14 @@ void describe('a holder', () => {
     }
   });
 
+  void it('tells the watchdog of the earlier deadline after a jump of the wall clock', async () => {
+    const { stage } = await stageThatHolds();
+    stage.serveAll(() => undefined);
+    stage.clock.wallOffsetMs += 60_000;
+    await stage.clock.advance(500);
+    assert.deepEqual(stage.fed, [1_000 + 7_500 + 200, 1_500 + 3_000 + 200]);
+  });
+
   void it('is ended by a refusal only when that lasts until the deadline', async () => {
     const { stage } = await stageThatHolds();
     stage.serveAll((call) => call.refuse('permission', 'permission denied'));

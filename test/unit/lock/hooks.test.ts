@@ -26,6 +26,14 @@ test('a release is reported when the key is gone, with the time that the revoke 
   assert.deepEqual([stage.exitStatus, reports], [EXIT.released, [[null, stage.timing.releaseMs - 700]]]);
 });
 
+test('the claim ends with the deadline, also for a helper that wakes from a stall and has run no timer yet', async () => {
+  let isClaiming;
+  const { stage } = await start(() => ({ startWatches: (ask) => void (isClaiming = ask) }));
+  const seen = [isClaiming()];
+  await stage.clock.stall(stage.timing.ttlMs, () => seen.push(isClaiming()));
+  assert.deepEqual(seen, [true, false]);
+});
+
 test('a release that etcd has not confirmed is not reported', async () => {
   const reports = [];
   const { stage } = await start(() => ({ onReleased: (ms) => void reports.push(ms) }));
