@@ -1,16 +1,18 @@
 // `npm run compare:ctdb`: runs each fault with our lock and with a lock file, and fails where clients are worse off with ours,
 // unless the manual states that price. compare/ has the rows, one trial, the judgment, its exceptions, and the tables.
+// With `--alone` it judges nothing, and measures a few rows well enough to be quoted.
 import { copyFileSync, readFileSync } from 'node:fs';
 import { cpus, loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeTemporaryDirectory, runChecked, temporaryDirectory } from '../support/processes.ts';
+import { ROUNDS, takeTurns, turnsOf } from './compare/alone.ts';
 import { EXCEPTIONS } from './compare/exceptions.ts';
 import { judge } from './compare/judgment.ts';
-import { makeBed, measure } from './compare/measure.ts';
+import { makeBed, measure, measurePause } from './compare/measure.ts';
 import { hashOf, hashOfBed, resultsIn } from './compare/results.ts';
-import { ROWS } from './compare/rows.ts';
-import { cellOf, mediansOf, tablesOf } from './compare/table.ts';
+import { ALONE_ROWS, ROWS } from './compare/rows.ts';
+import { aloneTableOf, cellOf, mediansOf, tablesOf } from './compare/table.ts';
 import { Judge } from './support/judge.ts';
 import { CTDB_RELEASES, OUR_BINARY } from './support/node.ts';
 import { writeBlock } from './support/pauses-table.ts';
@@ -33,6 +35,9 @@ const USAGE = `Usage: [CTDB_HELPER=BINARY] npm run compare:ctdb -- [OPTION]...
   --minutes N        begins no trial after this time; with 0, it only judges
   --logs DIR         where CTDB's logs are kept
   --write            the tables into the manual, if no row fails
+  --alone            instead measures the README's rows and a follower's: one cluster at a time, the locks by turns.
+                     It needs a quiet machine, keeps the results of both locks in FILE, and writes a table of its own
+  --rounds N         with --alone, so many trials of each row with each lock; ${ROUNDS}
 The results with a lock file are kept in ${LOCK_FILE_RESULTS}, and count while CTDB and the bed are the same.`;
 
 function refuse(why) {
@@ -52,22 +57,27 @@ const { values } = parseArgs({
     minutes: { type: 'string', default: 'Infinity' },
     logs: { type: 'string', default: join(tmpdir(), 'ctdb-compare') },
     write: { type: 'boolean' },
+    alone: { type: 'boolean' },
+    rounds: { type: 'string', default: String(ROUNDS) },
     help: { type: 'boolean' },
   },
 });
 const { release } = values;
-const rows = ROWS.filter(({ name }) => new RegExp(values.only).test(name));
+const allRows = values.alone ? ALONE_ROWS : ROWS;
+const rows = allRows.filter(({ name }) => new RegExp(values.only).test(name));
 if (values.help || values.list) {
   console.log(values.help ? USAGE : rows.map(({ name }) => name).join('\n'));
   process.exit(0);
 }
 if (rows.length === 0) refuse(`No row matches ${values.only}`);
-if (!/^[1-9]\d*$/.test(values.jobs)) refuse(`--jobs is "${values.jobs}", want a number from 1`);
+for (const name of ['jobs', 'rounds'])
+  if (!/^[1-9]\d*$/.test(values[name])) refuse(`--${name} is "${values[name]}", want a number from 1`);
 if (!(Number(values.minutes) >= 0)) refuse(`--minutes is "${values.minutes}", want a number`);
 if (!CTDB_RELEASES.includes(release)) refuse(`No release is called ${release}`);
 if (![undefined, 'ours', 'fcntl'].includes(values.lock))
   refuse(`--lock is "${values.lock}", want ours or fcntl`);
-if (values.write && rows.length < ROWS.length) refuse('--write needs all rows');
+if (values.alone && values.lock !== undefined) refuse('--alone needs both locks');
+if (values.write && rows.length < allRows.length) refuse('--write needs all rows');
 
 // A copy, so that a build in the meantime does not change what is measured under this hash.
 const directory = await temporaryDirectory('compare');
@@ -79,17 +89,65 @@ const version = /\d+\.\d+\.\d+/.exec(await runChecked(binary, ['--version']))[0]
 const packages = `--admindir=.cache/ctdb/${release}/var/lib/dpkg`;
 const ctdbVersion = await runChecked('dpkg-query', [packages, '--show', '--showformat=${Version}', 'ctdb']);
 
+const isChosen = (one) => one.release === release && rows.some(({ name }) => name === one.row);
+
+const startMs = Date.now();
+const say = (text) => console.log(`${Math.round((Date.now() - startMs) / 1_000)} s: ${text}`);
+const mayBegin = () => Date.now() - startMs < Number(values.minutes) * 60_000;
+
+async function stop(bed) {
+  await bed.ctdb.keepLogs(values.logs);
+  await bed[Symbol.asyncDispose]();
+}
+
+const methodOf = (command) =>
+  `Measured with version ${version} by \`${command}\`: smbd and CTDB ${ctdbVersion.replace(/^\d+:|[+-].*/g, '')} on three nodes with two public addresses each,
+on one machine with ${cpus().length} cores.`;
+
+/** Resolves to the exit status. */
+async function measureAlone() {
+  const rounds = Number(values.rounds);
+  const store = resultsIn(values.results, `${hash} alone`);
+  if (values.again) store.forget(isChosen);
+  const measured = () => store.read().filter((one) => isChosen(one) && one.round <= rounds);
+  await takeTurns(turnsOf(rows, rounds, measured()), {
+    start: (lock) => makeBed({ profile: 'default', lock, release, binary }),
+    stop,
+    measure: measurePause,
+    mayBegin,
+    record: (result) => {
+      const { round, row, lock, failure, pauseS, hangs } = result;
+      store.add({ ...result, release, load: loadavg()[0] });
+      const text = failure ?? [`pause of ${pauseS.toFixed(1)} s`, ...hangs].join('; ');
+      say(`round ${round}, ${row}, ${lock}: ${text}`);
+    },
+  });
+  removeTemporaryDirectory(directory);
+
+  const table = aloneTableOf(measured());
+  console.log(`\nVersion ${version} (${hash}) on ${release}. ${table}`);
+  const lacking = turnsOf(rows, rounds, measured()).flatMap((turn) => turn.rows).length;
+  if (lacking > 0)
+    console.log(`${lacking} trials are missing: run this again. CTDB's logs are in ${values.logs}`);
+  else if (values.write)
+    writeBlock(
+      'alone',
+      `${table}
+
+${methodOf('npm run compare:ctdb -- --alone')} Each figure is the median of ${rounds} trials. One cluster ran at a time, and the locks took turns.
+`,
+    );
+  return lacking > 0 ? 1 : 0;
+}
+if (values.alone) process.exit(await measureAlone());
+
 const stores = {
   ours: resultsIn(values.results, hash),
   fcntl: resultsIn(LOCK_FILE_RESULTS, hashOfBed(ctdbVersion)),
 };
-const isChosen = (one) => one.release === release && rows.some(({ name }) => name === one.row);
 if (values.again) stores[values.lock ?? 'ours'].forget(isChosen);
 const results = [...stores.ours.read(), ...stores.fcntl.read()].filter(isChosen);
 const locks = values.lock === undefined ? Object.keys(stores) : [values.lock];
-
-const startMs = Date.now();
-const say = (text) => console.log(`${Math.round((Date.now() - startMs) / 1_000)} s: ${text}`);
 
 function judged(row) {
   const own = results.filter((result) => result.row === row.name);
@@ -146,8 +204,7 @@ async function work(isWanted = () => true) {
     const old = bed;
     [bed, kind] = [];
     lockFileLogs.delete(old);
-    await old?.ctdb.keepLogs(values.logs);
-    await old?.[Symbol.asyncDispose]();
+    if (old !== undefined) await stop(old);
   };
   const measured = async (task) => {
     if (task.kind !== kind) await dispose();
@@ -163,7 +220,7 @@ async function work(isWanted = () => true) {
     if (!isFit || task.isStarved) await dispose();
     return result;
   };
-  while (Date.now() - startMs < Number(values.minutes) * 60_000) {
+  while (mayBegin()) {
     const task = nextTask(isWanted, kind);
     if (task === undefined && running.size === 0) break;
     if (task !== undefined) {
@@ -204,8 +261,7 @@ if (values.write) {
     'failover',
     `${tablesOf(all)}
 
-Measured with version ${version} by \`npm run compare:ctdb\`: smbd and CTDB ${ctdbVersion.replace(/^\d+:|[+-].*/g, '')} on three nodes with two public addresses each,
-on one machine with ${cpus().length} cores. Most figures are single measurements.
+${methodOf('npm run compare:ctdb')} Most figures are single measurements beside another cluster, which lengthens short pauses.
 `,
   );
 }

@@ -13,10 +13,12 @@ import { BANNED, FENCED, GIVEN_UP, RECOVERED } from '../support/log.ts';
 import { sendSignal } from '../support/node.ts';
 import { banned, stopped, stunned, windowMsOf } from '../support/scripts.ts';
 import { Trial } from '../support/trial.ts';
+import { Witnesses } from '../support/witnesses.ts';
 import { missedEvents } from './address-events.ts';
 
 // A client hangs if it does not write for so long after its address has moved, or after the nodes reach each other again.
 const HANG_MS = 30_000;
+const STILL_WAITS = `a client still waited ${HANG_MS / 1_000} s after the takeover or the return`;
 
 // smb-client.py gives a request up after this time, as Windows does.
 const CLIENT_TIMEOUT_S = 60;
@@ -29,6 +31,8 @@ const UNREST = new RegExp(
     .map(({ source }) => source)
     .join('|'),
 );
+
+const ENDS_A_PAUSE = new RegExp(`${RECOVERED.source}|^Takeover of IP`);
 
 const RECORDING_SCRIPT = `#!/bin/sh
 case $1 in takeip | releaseip) echo "$1 $3" >>/var/log/ctdb/address-events ;; esac
@@ -78,16 +82,13 @@ export function makeBed({ profile, lock, release, binary }) {
   });
 }
 
-/** Resolves to whether there came 1.5 s, wholly after the call, in which no client paused for 1 s. */
-async function areServed(clients, withinMs) {
-  const fromMs = Date.now();
-  while (Date.now() < fromMs + withinMs) {
-    await delay(250);
-    const nowMs = Date.now();
-    const isServed = ({ startMs, endMs }) => endMs - startMs < 1_000;
-    if (nowMs > fromMs + 1_500 && clients.saw(nowMs - 1_500, nowMs).every(isServed)) return true;
+/** Resolves to whether all clients write side by side, after the call and after the last recovery or takeover that they meet. */
+export async function areServed({ ctdb, clients }, withinMs) {
+  for (const endMs = Date.now() + withinMs; ;) {
+    const judge = new Judge(ctdb);
+    if (!(await clients.writeInStep(endMs))) return false;
+    if (judge.lines(ENDS_A_PAUSE).length === 0) return true;
   }
-  return false;
 }
 
 /** After a fault TCP's backoff keeps a connection silent for up to as long again, while `ctdb status` can be OK. */
@@ -102,18 +103,22 @@ function untilConnected(ctdb, node) {
   return waitFor('the nodes answer each other', areConnected, { withinMs: TAKEOVER_MS, everyMs: 500 });
 }
 
-async function untilTakenOver({ witnesses, ctdb }, node) {
-  await witnesses.until('the rivals write', ({ rival }) => rival.records.length >= 10, TAKEOVER_MS);
+async function untilAddressesMoved(ctdb, node) {
   const hosted = () => Promise.all(ctdb.others(node).map((one) => one.publicAddresses()));
   const haveMoved = async () => new Set((await hosted()).flat()).size === ctdb.publicAddresses.length;
   await waitFor('the addresses have moved', haveMoved, { withinMs: TAKEOVER_MS, everyMs: 500 });
+}
+
+async function untilTakenOver({ witnesses, ctdb }, node) {
+  await witnesses.until('the rivals write', ({ rival }) => rival.records.length >= 10, TAKEOVER_MS);
+  await untilAddressesMoved(ctdb, node);
 }
 
 /** Resolves to whether the cluster came to rest: it is OK, its clients write, and CTDB has done nothing meanwhile. */
 async function comesToRest(bed) {
   for (const endMs = Date.now() + TAKEOVER_MS; Date.now() < endMs;) {
     const judge = new Judge(bed.ctdb);
-    const isServed = await areServed(bed.clients, HANG_MS);
+    const isServed = await areServed(bed, HANG_MS);
     const isBack = await Trial.begin(bed).then(Boolean, () => false);
     if (!isBack) return false;
     if (judge.lines(UNREST).length === 0) return isServed;
@@ -143,6 +148,12 @@ function damageOf(clients) {
     if (!(error instanceof assert.AssertionError)) throw error;
     return [error.message.split('\n')[0]];
   }
+}
+
+async function replaceClients(bed) {
+  await bed.clients.stop();
+  await bed.ctdb.clientMachine.ip('neighbor', 'flush', 'all');
+  bed.clients = await Clients.start(bed.ctdb);
 }
 
 /**
@@ -176,7 +187,7 @@ export async function measure(bed, { role, fault, lengthS, limits, electsAtOnce 
         wokeAtMs = Date.now();
         await untilConnected(ctdb, node);
       } else if (!isHarmless) await untilTakenOver(trial, node);
-      wereServed = await areServed(clients, HANG_MS);
+      wereServed = await areServed(bed, HANG_MS);
       if (wereServed && lengthS === undefined) toMs = Date.now();
     },
   });
@@ -199,7 +210,7 @@ export async function measure(bed, { role, fault, lengthS, limits, electsAtOnce 
     overlapS: windowMsOf(played, fault === 'stall' ? { wokeAtMs } : {}) / 1_000,
     hangs: [
       ...hung.map(({ address, pauseS }) => `a client of ${address} waited for ${pauseS.toFixed(0)} s`),
-      ...(wereServed ? [] : [`a client still waited ${HANG_MS / 1_000} s after the takeover or the return`]),
+      ...(wereServed ? [] : [STILL_WAITS]),
       ...(isFit ? [] : [textsOf('not back')[0] ?? 'the cluster or a client did not come back']),
     ],
     panics: ctdb.others(...(areRivalsRefused ? [trial.third] : [])).flatMap(panicsOf),
@@ -215,10 +226,40 @@ export async function measure(bed, { role, fault, lengthS, limits, electsAtOnce 
     figures: `node ${node.pnn} at ${new Date(fromMs).toISOString()}; ${played.figures}`,
   };
   // A damaged file or a client that hangs would count against the next trial.
-  if (isFit && (damage.length > 0 || !wereServed)) {
-    await clients.stop();
-    await ctdb.clientMachine.ip('neighbor', 'flush', 'all');
-    bed.clients = await Clients.start(ctdb);
-  }
+  if (isFit && (damage.length > 0 || !wereServed)) await replaceClients(bed);
   return { result, isFit };
+}
+
+/**
+ * As `measure`, for a fault that lasts, but its `result` has only `pauseS` and `hangs`. It does without witnesses, which need
+ * time and processors, and after a cluster's last trial without the node's return. Rejects if a client's file is damaged.
+ */
+export async function measurePause(bed, { role, fault }, { isLast }) {
+  const { ctdb, clients } = bed;
+  const trial = await Trial.begin(bed);
+  const node = role === 'leader' ? trial.leader : trial.other;
+  // A stop and a ban call for the rivals, of which there are none.
+  trial.witnesses = await Witnesses.start(ctdb, []);
+  await trial.untilReadyToRecover();
+  // Out of step with CTDB's timers.
+  await delay(Math.random() * 1_000);
+  const judge = new Judge(ctdb);
+  const fromMs = Date.now();
+  await FAULTS[fault](trial, node);
+  for (const other of ctdb.others(node)) await judge.awaitLine(RECOVERED, [other], TAKEOVER_MS);
+  await untilAddressesMoved(ctdb, node);
+  const wereServed = await areServed(bed, HANG_MS);
+  const pauseS = Math.max(...clients.saw(fromMs, Date.now()).map((one) => one.pauseS));
+  clients.compare();
+  const result = { pauseS, hangs: wereServed ? [] : [STILL_WAITS] };
+  if (isLast) return { result, isFit: false };
+
+  const bringBack = async () => {
+    await trial.end();
+    await Trial.begin(bed);
+    if (!wereServed) await replaceClients(bed);
+    return comesToRest(bed);
+  };
+  // The pause counts even if the cluster has to be replaced.
+  return { result, isFit: await bringBack().catch(() => false) };
 }

@@ -10,7 +10,13 @@ const SELF_ENDING = ['cut', 'stall', 'hang'];
 const ROLES = { default: ['leader'], fast: ['leader', 'follower'] };
 
 /** Lengths, in seconds, at which a release was worse than a lock file. */
-const KNOWN_LENGTHS = { default: { cut: [14], stall: [14], hang: [24, 50] }, fast: {} };
+const KNOWN_LENGTHS = {
+  'default leader cut': [14],
+  'default leader stall': [14],
+  'default leader hang': [24, 50],
+  // The second is in the window of the exception `short-cut`, in which both healthy nodes stop.
+  'fast leader cut': [3.3, 3.8],
+};
 
 /** After these faults of the leader, CTDB must not wait for its leader timeout, as it does with a lock file. */
 const ELECTS_AT_ONCE = { default: ['shutdown', 'kill'], fast: [] };
@@ -54,10 +60,16 @@ export const ROWS = [
         rowOf(profile, role, fault, { electsAtOnce: ELECTS_AT_ONCE[profile].includes(fault) }),
       ),
       ...SELF_ENDING.flatMap((fault) =>
-        lengthsOf(limitsOfProfile(profile), KNOWN_LENGTHS[profile][fault]).map((lengthS) =>
+        lengthsOf(limitsOfProfile(profile), KNOWN_LENGTHS[`${profile} ${role} ${fault}`]).map((lengthS) =>
           rowOf(profile, role, fault, { lengthS }),
         ),
       ),
     ]),
   ),
+];
+
+/** Those of alone.ts, in the order in which a cluster meets them. */
+export const ALONE_ROWS = [
+  ...['stop', 'ban', 'shutdown', 'kill'].map((fault) => rowOf('default', 'follower', fault, {})),
+  ...['shutdown', 'kill', 'power'].map((fault) => rowOf('default', 'leader', fault, {})),
 ];

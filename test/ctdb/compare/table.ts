@@ -1,5 +1,6 @@
 /** The manual's tables of pauses. */
 import { median, table } from '../support/pauses-table.ts';
+import { ALONE_ROWS } from './rows.ts';
 
 const TITLES = {
   handover: '`handover`',
@@ -19,6 +20,8 @@ const COLUMNS = {
   'fast follower': 'follower, fast profile',
 };
 
+const ALONE_COLUMNS = { 'default leader': 'leader', 'default follower': 'follower' };
+
 const columnOf = ({ row }) => `${row.profile} ${row.role}`;
 
 const trialsOf = (results, wanted) =>
@@ -29,7 +32,7 @@ export const mediansOf = (results) =>
   ['ours', 'fcntl'].map((lock) => median(trialsOf(results, lock).map(({ pauseS }) => pauseS)));
 
 /** The medians as `2.1 (5.4)`. */
-export function cellOf({ results, findings }) {
+export function cellOf({ results, findings = [] }) {
   const [oursS, fileS] = mediansOf(results);
   const file = trialsOf(results, 'fcntl');
   const figure = (pauseS) => (Number.isNaN(pauseS) ? '–' : pauseS.toFixed(pauseS < 10 ? 1 : 0));
@@ -40,15 +43,24 @@ export function cellOf({ results, findings }) {
 }
 
 /** The faults that last, by node and profile. */
-function lastingTable(judged) {
-  const lines = [...Map.groupBy(judged, ({ row }) => row.fault)].map(([fault, ofFault]) => [
-    TITLES[fault],
-    ...Object.keys(COLUMNS).map(
-      (column) => ofFault.filter((one) => columnOf(one) === column).map(cellOf)[0] ?? '–',
-    ),
-  ]);
-  return table(['fault', ...Object.values(COLUMNS)], lines);
+function lastingTable(judged, columns) {
+  const lines = Object.entries(TITLES).flatMap(([fault, title]) => {
+    const ofFault = judged.filter(({ row }) => row.fault === fault);
+    const cellIn = (column) => ofFault.filter((one) => columnOf(one) === column).map(cellOf)[0] ?? '–';
+    return ofFault.length > 0 ? [[title, ...Object.keys(columns).map(cellIn)]] : [];
+  });
+  return table(['fault', ...Object.values(columns)], lines);
 }
+
+/**
+ * Each figure stands once. That holds for a follower in either profile, unless CTDB waits for a timer of the profile: its pause is
+ * work for the processor, which the clusters beside it double.
+ */
+const isMeasuredAlone = ({ row }) =>
+  ALONE_ROWS.some(
+    ({ profile, role, fault }) =>
+      role === row.role && fault === row.fault && (role === 'follower' || profile === row.profile),
+  );
 
 /** One length just before the fence's patience ends, and one after CTDB has given the node up. */
 const isShown = ({ row: { role, lengthS, limits } }) => {
@@ -66,7 +78,7 @@ function selfEndingTable(judged) {
   const lines = [...groups.values()].map((group) => [
     group[0].row.profile,
     `${Math.round(group[0].row.lengthS)} s`,
-    ...faults.map((fault) => cellOf(group.find(({ row }) => row.fault === fault))),
+    ...faults.map((fault) => group.filter(({ row }) => row.fault === fault).map(cellOf)[0] ?? '–'),
   ]);
   return table(['profile', 'for', ...faults.map((fault) => TITLES[fault])], lines);
 }
@@ -74,11 +86,29 @@ function selfEndingTable(judged) {
 /** @param judged `{ row, results, findings }` for all rows */
 export function tablesOf(judged) {
   const { true: lasting, false: selfEnding } = Object.groupBy(judged, ({ row }) => row.lengthS === undefined);
-  return `The longest pause of any client in seconds, and in brackets the same with a lock file:
+  return `Other faults that last, and the fast profile:
 
-${lastingTable(lasting)}
+${lastingTable(
+  lasting.filter((one) => !isMeasuredAlone(one)),
+  COLUMNS,
+)}
 
 Faults of the leader that end by themselves, before or after CTDB would give it up. The pause includes its return:
 
 ${selfEndingTable(selfEnding)}`;
+}
+
+/** @param results those of alone.ts */
+export function aloneTableOf(results) {
+  const measured = ALONE_ROWS.map((row) => ({ row, results: results.filter((one) => one.row === row.name) }));
+  // A median hides them.
+  const [ours, file] = ['ours', 'fcntl'].map((lock) => {
+    const trials = trialsOf(results, lock);
+    return `${trials.filter(({ hangs }) => hangs.length > 0).length} of ${trials.length} trials`;
+  });
+  return `The longest pause of any client in seconds, in the default profile, and in brackets the same with a lock file:
+
+${lastingTable(measured, ALONE_COLUMNS)}
+
+A client hung in ${ours}, and with a lock file in ${file}.`;
 }

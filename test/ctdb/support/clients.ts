@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { spawnTied } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -19,6 +20,10 @@ const HABITS = ['open', 'keep'];
 /** What Samba's client says when its connection is gone, or cannot be made. */
 const DISCONNECTED =
   /^NT_STATUS_(CONNECTION_|IO_TIMEOUT|HOST_UNREACHABLE|NETWORK_|PIPE_|INVALID_NETWORK_RESPONSE)/;
+
+// The first can have been begun earlier. Among ten more, a client of the habit `open` has connected anew, which needs CTDB's
+// databases. With the clients' rest after each record, they take at least 2 s.
+const RECORDS_IN_STEP = 11;
 
 let starts = 0;
 
@@ -95,6 +100,22 @@ export class Clients {
   /** How many clients have written nothing since then. */
   waitingSince(atMs) {
     return this.#clients.filter(({ records }) => records.at(-1).atMs < atMs).length;
+  }
+
+  /**
+   * Resolves to whether all clients write side by side before `endMs`, however slowly: again and again, each has one more record
+   * acknowledged. So no client's records count while another one waits, and one that is served only for a moment is found out.
+   */
+  async writeInStep(endMs) {
+    for (let step = 0; step < RECORDS_IN_STEP; step += 1) {
+      // The clients' times have fractions, and no record may count twice.
+      const fromMs = Date.now() + 1;
+      while (this.waitingSince(fromMs) > 0) {
+        if (Date.now() > endMs) return false;
+        await delay(20);
+      }
+    }
+    return true;
   }
 
   /** The public address of each node, by PNN. */

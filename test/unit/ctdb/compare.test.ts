@@ -46,6 +46,7 @@ void describe('the comparison with a lock file', () => {
       assert.deepEqual([...new Set(rows.map(passed))], [0, 1, 2, 3, 4], name);
     }
     for (const known of ['stall 14', 'cut 14', 'hang 24', 'hang 50']) rowNamed(`default leader ${known}`);
+    for (const known of [3.3, 3.8, 4.5]) rowNamed(`fast leader cut ${known}`);
   });
 
   void it('measures a row alone if other clusters would lengthen only our pause', () => {
@@ -163,6 +164,7 @@ void describe('the comparison with a lock file', () => {
       lines.map(([, profile]) => profile),
       ['default', 'default', 'fast', 'fast'],
     );
+    assert.match(text, /^\| fast \| 4 s \| 2\.0 \(6\.0\) \| – \| – \|$/m);
   });
 
   void it('misses an event for each address that came or went without one', () => {
