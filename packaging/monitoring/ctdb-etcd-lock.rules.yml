@@ -6,6 +6,7 @@ groups:
       - alert: CtdbLockFree
         # A node that cannot reach etcd has no value for "held".
         expr: max by (job) (ctdb_etcd_lock_held or ctdb_etcd_lock_up) == 0
+        # The lock is free in each election. This outlasts one run of the timer, so it takes two in a row.
         for: 2m
         labels: { severity: critical }
         annotations:
