@@ -11,7 +11,37 @@ import { seconds } from './support/trial.ts';
 
 const ctdbdHangs = (trial, node) => ({ lost: [node], fault: () => trial.hang(node.ctdbd()) });
 
+/** The node's storage is gone until the fault ends, or the resolved function is called. */
+const sicken = (trial, node) => trial.onEvents(node, 'monitor', 'exit 1');
+
+const UNHEALTHY_LEADER = 'an unhealthy leader loses the nodes but not etcd, and no healthy node stops';
+
+async function unhealthyLeaderIsCutOff(trial, play, test) {
+  const { leader, other, others, network } = trial;
+  let cutAtMs;
+  const fault = async () => {
+    await sicken(trial, leader);
+    await trial.awaitLine(/^monitor event failed/, [leader]);
+    const hasNone = async () => (await leader.publicAddresses()).length === 0;
+    await waitFor('the leader has lost its public addresses', hasNone, { withinMs: 60_000, everyMs: 250 });
+    cutAtMs = Date.now();
+    await network.cut(leader, 'nodes');
+  };
+  const plans = [trial.plansOf(leader, other)[0], ...others.map((node) => trial.plansOf(node)[0])];
+  const { outcomes } = await play({ lost: [leader], plans, fault });
+  assert.deepEqual(stopsOf(trial)[0], [leader.pnn, 'fence-unhealthy']);
+  const refusals = trial.judge.lines(/\[take-inactive]$/, [leader]).length;
+  const afterMs = outcomes[0].rival.grantedMs - cutAtMs;
+  test.diagnostic(`its file is granted ${seconds(afterMs)} after the cut; ${refusals} helpers left the lock`);
+}
+
+stage('on CTDB 4.22', { release: 'trixie' }, (scene) =>
+  scene.long(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff),
+);
+
 stage('with the default profile', { profile: 'default' }, (scene) => {
+  scene.long(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff);
+
   for (const lengthS of [19, 22])
     scene.long(`a follower is stunned for ${lengthS} s, and no other node stops`, (trial, play) =>
       play({
@@ -25,14 +55,14 @@ stage('with the default profile', { profile: 'default' }, (scene) => {
 });
 
 stage('with the fast profile', {}, (scene) => {
-  /** The node's storage is gone until the fault ends, or the resolved function is called. */
-  const sicken = (trial, node) => trial.onEvents(node, 'monitor', 'exit 1');
+  scene.long(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff);
 
+  // Until its monitor event has failed, it is a healthy holder, for which the others have to stop.
   scene.long(
-    'a leader loses the nodes and its storage, and the healthy nodes take over',
+    'a leader loses the nodes and then its storage, and the healthy nodes come back',
     async (trial, play, test) => {
       const { ctdb, leader, other, network } = trial;
-      const fault = () => Promise.all([sicken(trial, leader), network.cut(leader, 'nodes')]);
+      const fault = () => network.cut(leader, 'nodes').then(() => sicken(trial, leader));
       const { outcomes, fromMs } = await play({
         lost: [leader],
         mayStop: ctdb.nodes,

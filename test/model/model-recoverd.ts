@@ -1,5 +1,6 @@
 /** CTDB's recovery daemon and its holder: broadcasts, elections and recoveries, as in Samba's ctdb/server/ctdb_recoverd.c. */
 import { marginMsOf } from '../../src/config/timing.ts';
+import { inactivityOf } from '../../src/election/inactivity.ts';
 import { LeadKeeper } from '../../src/election/lead-keeper.ts';
 import { isLoneStart, loneWaitMs } from '../../src/election/lone-start.ts';
 import { addressOf } from '../support/fence-doubles.ts';
@@ -38,6 +39,8 @@ export class ModelRecoverd {
   /** Since when each attempt has found the lock free. */
   #freeSinceMs;
   #isInactive = [];
+  /** What its main loop has last read of the flags of its own node. */
+  #knowsInactive = false;
   /** The nodes that have not confirmed the recovery mode, with which an election begins. */
   #awaited;
   #awaitedAtMs;
@@ -56,7 +59,7 @@ export class ModelRecoverd {
     const { etcd, nowMs, profile, isNameless } = this.#world;
     const node = this.#node;
     if (this.holder === undefined) this.leader = undefined;
-    if (!this.mayLead || node.isInactive) return;
+    if (!this.mayLead || this.#knowsInactive || inactivityOf(node.state()) !== undefined) return;
     const isFree = node.reachesEtcd && etcd.hasQuorum && etcd.lock === undefined;
     this.#freeSinceMs = isFree ? (this.#freeSinceMs ?? nowMs) : undefined;
     if (
@@ -144,10 +147,21 @@ export class ModelRecoverd {
     return nodes.filter(({ pnn }) => peers[pnn].isConnected && !this.#isInactive[pnn]);
   }
 
+  /** Each round of the main loop asks all active nodes for their capabilities, and waits until a silent one is given up. */
+  #waitsForSilentNode() {
+    const { nodes, network, nowMs } = this.#world;
+    const { pnn: own, peers } = this.#node;
+    const answers = ({ pnn, isWorking }) =>
+      isWorking && network.flows(pnn, own, nowMs) && network.flows(own, pnn, nowMs);
+    return nodes.some((one) => peers[one.pnn].isConnected && !this.#isInactive[one.pnn] && !answers(one));
+  }
+
   tick() {
     const { nowMs, profile } = this.#world;
     const node = this.#node;
-    const { isInactive } = node;
+    // The main loop reads the flags at its start, and goes no further on an inactive node.
+    if (this.#knowsInactive || !this.#waitsForSilentNode()) this.#knowsInactive = node.isInactive;
+    const isInactive = this.#knowsInactive;
     for (const call of this.#calls.splice(0)) call();
     this.#checkLead();
     if (nowMs >= this.#broadcastAtMs) {

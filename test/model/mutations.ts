@@ -181,6 +181,7 @@ export const MUTATIONS = [
   tcp("the kernel's keepalive does not count", '(tcp.keepalive_time + probesS) * 1_000', 'Infinity'),
   observer('the limits of other nodes do not count', 'Math.min(shortestMs, link.giveUpMs)', 'Infinity'),
   rule('an unhealthy holder keeps the lock', '(s) => s.stepsDown', '() => false'),
+  inSource('election/inactivity', 'a banned node takes the lock again', 'banS > 0', 'false'),
   stepDown('an unhealthy holder waits for ever', 'OFFER_MS = 20_000', 'OFFER_MS = 300_000'),
   leadership(
     'a new leader takes itself for one without the lock',
