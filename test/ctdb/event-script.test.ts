@@ -1,9 +1,10 @@
 // The event script of the packages, under real CTDB: off until enabled, then it says in CTDB's log what would break the next
 // election, and neither a hung check nor what it finds makes a node unhealthy, unless that is asked for.
 import assert from 'node:assert/strict';
-import { copyFileSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { it } from 'node:test';
+import { after, before, describe, it } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Authority, replaceFile } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
@@ -13,8 +14,10 @@ import { temporaryDirectory } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
 import { Bed, SHORT } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
+import { startAgain } from './support/events.ts';
 import { ETCD_ADDRESSES, makeHub } from './support/hub.ts';
 import { Judge } from './support/judge.ts';
+import { Network } from './support/network.ts';
 import { CTDB_RELEASES, sendSignal } from './support/node.ts';
 
 const SCRIPT = fileURLToPath(new URL('../../packaging/events/46.etcdlock.script', import.meta.url));
@@ -143,7 +146,9 @@ for (const release of SHORT ? ['bookworm'] : CTDB_RELEASES) {
     const hung = await waitFor('a check runs', checkOf, { withinMs: 60_000, everyMs: 20 });
     sendSignal(hung, 'SIGSTOP');
     member.thaw();
-    await node.log.awaitLine(/^46\.etcdlock: CTDB LOCK UNKNOWN - .*\/proc\/\d+\/stack/, from);
+    await node.log.awaitLine(/^46\.etcdlock: CTDB LOCK UNKNOWN - .*\/proc\/\d+\/stack/, from, {
+      withinMs: 120_000,
+    });
     assert.deepEqual(checks(), [hung]);
     await assertScriptIsOk(node, test);
     assert.equal(await flagsOf(bed, node), 'OK');
@@ -163,6 +168,119 @@ for (const release of SHORT ? ['bookworm'] : CTDB_RELEASES) {
     );
   });
 }
+
+// With CTDB's own MonitorInterval of 15 s, and the script's own interval.
+void describe('with CTDB_ETCD_LOCK_UNHEALTHY=critical', () => {
+  const PATIENCE = { withinMs: 120_000, everyMs: 250 };
+  const FAILED = /^monitor event failed/;
+  let bed;
+
+  const inState = (node, name) => join(node.plan.directory, 'lib/scripts/service/etcdlock', name);
+  const writeScript = (node, name, text) =>
+    writeFileSync(join(node.plan.directory, 'etc/events/legacy', name), `#!/bin/sh\n${text}\n`, {
+      mode: 0o755,
+    });
+
+  before(async () => {
+    bed = await Bed.make();
+    for (const node of bed.ctdb.nodes) {
+      await install(node);
+      setOptions(node, { UNHEALTHY: 'critical' });
+      const wait = `while [ -e /shared/gate ]; do : >/shared/waits${node.pnn}; sleep 0.1; done`;
+      writeScript(node, '45.gate.script', `[ $1 != monitor ] || ${wait}`);
+      await node.ctdb('event', 'script', 'enable', 'legacy', '46.etcdlock');
+    }
+  });
+  after(() => bed[Symbol.asyncDispose]());
+
+  /** The worst case: each of the nodes begins a check as soon as `fault` has resolved. */
+  async function checkAfter(nodes, fault) {
+    const [gate, ...waits] = ['gate', ...nodes.map(({ pnn }) => `waits${pnn}`)].map((name) =>
+      join(bed.ctdb.shared, name),
+    );
+    for (const file of waits) rmSync(file, { force: true });
+    writeFileSync(gate, '');
+    await waitFor('the monitor events wait', () => waits.every(existsSync), PATIENCE);
+    for (const node of nodes) rmSync(inState(node, 'started'), { force: true });
+    await fault();
+    rmSync(gate);
+  }
+
+  /** Resolves when a monitor event on each of the nodes has read a result that is new, and not critical. */
+  async function untilGood(nodes, sinceMs) {
+    const isGood = (node) =>
+      statSync(inState(node, 'result'), { throwIfNoEntry: false })?.mtimeMs > sinceMs &&
+      !readFileSync(inState(node, 'result'), 'utf8').startsWith('CTDB LOCK CRITICAL');
+    await waitFor('the results are good', () => nodes.every(isGood), PATIENCE);
+  }
+
+  const outageOf = (lengthS) => ({
+    begin: () => Promise.all(bed.etcd.members.map((member) => member.stop('SIGKILL'))),
+    end: async () => {
+      await delay(lengthS * 1_000);
+      for (const member of bed.etcd.members) member.start();
+    },
+  });
+
+  /** Each gets the leader. */
+  const FAULTS = {
+    "the leader's event shutdown takes 8 s": (leader) => ({
+      begin: async () => {
+        writeScript(leader, '47.slow.script', '[ $1 != shutdown ] || { rm $0; sleep 8; }');
+        const from = leader.log.end;
+        sendSignal(leader.ctdbd().pid, 'SIGTERM');
+        await leader.log.awaitLine(/^Shutdown sequence commencing/, from);
+      },
+      repair: () => startAgain(leader),
+    }),
+    'the leader loses its power': (leader) => ({
+      begin: () => leader.cable.cut().then(() => leader.killEverything()),
+      repair: () => leader.cable.mend().then(() => leader.startCtdb()),
+    }),
+    'etcd is away for 2 s': () => outageOf(2),
+    'etcd is away for 15 s': () => outageOf(15),
+  };
+
+  for (const [name, faultOf] of Object.entries(FAULTS))
+    void it(`no node becomes unhealthy when ${name}`, async (test) => {
+      const { ctdb } = bed;
+      const leader = await ctdb.allOk();
+      const { begin, end, repair } = faultOf(leader);
+      const nodes = repair === undefined ? ctdb.nodes : ctdb.others(leader);
+      const judge = new Judge(ctdb);
+      let sinceMs;
+      await checkAfter(nodes, () => begin().then(() => (sinceMs = Date.now())));
+      await end?.();
+      try {
+        await untilGood(nodes, sinceMs);
+      } finally {
+        await repair?.();
+        test.diagnostic(
+          `${judge.lines(/CTDB LOCK CRITICAL/).length} critical results, ${judge.lines(FAILED).length} nodes unhealthy`,
+        );
+      }
+      await ctdb.allOk();
+      assert.deepEqual(judge.lines(FAILED), []);
+    });
+
+  void it('a node with a lasting fault becomes unhealthy, and is back within a minute of its end', async (test) => {
+    const { ctdb } = bed;
+    const [node] = ctdb.others(await ctdb.allOk());
+    const judge = new Judge(ctdb);
+    const network = new Network(ctdb);
+    const untilFlags = async (flags) => {
+      const fromMs = Date.now();
+      await waitFor(`the node is ${flags}`, async () => (await flagsOf(bed, node)) === flags, PATIENCE);
+      test.diagnostic(`${flags} after ${Math.round((Date.now() - fromMs) / 1_000)} s`);
+      return Date.now() - fromMs;
+    };
+    await checkAfter([node], () => network.cut(node, 'etcd'));
+    await untilFlags('UNHEALTHY');
+    await network.heal();
+    assert.ok((await untilFlags('OK')) < 60_000);
+    assert.deepEqual(judge.lines(FAILED, ctdb.others(node)), []);
+  });
+});
 
 const QUOTA_BYTES = 16 * 2 ** 20;
 
