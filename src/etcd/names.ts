@@ -38,6 +38,9 @@ export function isLookedUp(host: string): boolean {
   return asked.has(host) && !known.has(host);
 }
 
+/** The addresses that were last found for a name. */
+export const knownAddressesOf = (host: string): readonly string[] => known.get(host) ?? [];
+
 /** The zone of a link-local address can be the number of an interface, but sockets take its name only. */
 export function withNamedZone(address: string): string {
   const [bare = '', zone] = address.split('%');

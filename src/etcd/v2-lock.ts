@@ -4,6 +4,7 @@ import { errorText, systemReason } from '../base/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { Config, Endpoint } from '../config/config.ts';
 import { httpRequest } from './http.ts';
+import { knownAddressesOf } from './names.ts';
 import { makeTlsOptions, readLoginPassword, type TlsOptions } from './tls.ts';
 
 // How long silent members are waited for if another one has no API v2. A member answers within a few milliseconds.
@@ -11,11 +12,16 @@ const OTHERS_MS = 400;
 // The same while no member has answered. The lease runs meanwhile, so a short one allows only a share of its TTL.
 const LIMIT_MS = 1_000;
 const LIMIT_TTL_SHARE = 0.2;
+// One name can stand for several members, and one that hangs still accepts the connection. The others are asked after this time.
+const NEXT_ADDRESS_MS = 250;
 
 // A port that serves only gRPC hangs up on HTTP, or sends something else, which is an error without a code.
 const NO_HTTP_CODES = ['ECONNRESET', 'EPIPE', 'unknown'];
 
 type V2Config = Pick<Config, 'tls' | 'login' | 'locksDir' | 'endpoints' | 'ttlMs'>;
+
+/** With `address`, only that one of the host's addresses. */
+type Target = Endpoint & { readonly address?: string };
 
 interface V2Node {
   readonly key: string;
@@ -28,7 +34,7 @@ interface V2Node {
  * Rejects when the member tells neither.
  */
 async function readQueue(
-  { secure, host, port }: Endpoint,
+  { secure, host, port, address }: Target,
   lockName: string,
   { login, locksDir }: V2Config,
   tlsOptions: TlsOptions,
@@ -38,6 +44,7 @@ async function readQueue(
   const credentials = login === undefined ? '' : `${login.username}:${await readLoginPassword(login)}`;
   const response = await httpRequest({
     host,
+    address,
     port,
     tls: secure ? await tlsOptions(host) : undefined,
     // The keys are sorted by name, which is the order in which they were made.
@@ -74,7 +81,7 @@ export async function findV2Lock(
   const allAreLate = after(Math.min(LIMIT_MS, config.ttlMs * LIMIT_TTL_SHARE));
   const answers: (readonly V2Node[] | undefined)[] = [];
   let failure = 'no answer in time';
-  const asked = config.endpoints.map(async (endpoint) => {
+  const ask = async (endpoint: Target): Promise<void> => {
     try {
       const queue = await readQueue(endpoint, lockName, config, tlsOptions, over.signal);
       answers.push(queue);
@@ -86,6 +93,11 @@ export async function findV2Lock(
     } catch (error) {
       failure = `${endpoint.host}: ${errorText(error)}`;
     }
+  };
+  const asked = config.endpoints.map(ask);
+  void after(NEXT_ADDRESS_MS).then(() => {
+    for (const endpoint of over.signal.aborted ? [] : config.endpoints)
+      for (const address of knownAddressesOf(endpoint.host).slice(1)) void ask({ ...endpoint, address });
   });
   // The abort also ends the wait for `allAreLate`.
   await Promise.race([Promise.all(asked), allAreLate]);

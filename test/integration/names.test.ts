@@ -1,13 +1,17 @@
 // Host names and SRV records, resolved by the system from a name server of the test: what the transport does with them.
 // test/conformance/names.test.ts has the packed helper and a name server that fails.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { explainConnection } from '../../src/inspect/connection.ts';
 import { makeMembers } from '../../src/etcd/make-members.ts';
 import { withEndpoints } from '../../src/etcd/srv.ts';
+import { findV2Lock } from '../../src/etcd/v2-lock.ts';
 import { Authority } from '../support/certificates.ts';
 import { DnsServer } from '../support/dns-server.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
+import { FakeClock } from '../support/fake-clock.ts';
 import { testWithOwnNames } from '../support/own-names.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 import { NO_TLS_KEYS } from '../support/tls-config.ts';
@@ -65,6 +69,23 @@ function inside() {
       giveUp.abort('timeout');
       await call;
       assert.notEqual((await member.readKey(KEY, withinMs())).header.memberId, first.header.memberId);
+    });
+
+    test("leads the look for the Python helper's lock to its other addresses when the first hangs", async (context) => {
+      await using good = await EtcdCluster.start({ address: () => '127.0.0.9' });
+      const goodPort = good.member(0).clientPort;
+      const time = new FakeClock();
+      const hung = createServer((socket) =>
+        socket.on('error', () => undefined).once('data', () => time.advance(400)),
+      );
+      await once(hung.listen(goodPort, '127.0.0.1'), 'listening');
+      context.after(() => hung.close());
+      dns.zones.set('three.test', { addresses: ['127.0.0.1', '127.0.0.9'] });
+      const config = configWith({ endpoints: [{ secure: false, host: 'three.test', port: goodPort }] });
+      let found = null;
+      void findV2Lock(config, 'NAMES', time, time.now() + 2_000).then((warning) => (found = warning));
+      await waitFor('a member has told that it has no API v2', () => found !== null);
+      assert.equal(found, undefined);
     });
 
     test('is waited for until the call times out', async () => {
