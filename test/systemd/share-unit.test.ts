@@ -1,0 +1,107 @@
+// The units of step 1 in docs/first-share.md, on one node whose storage comes and goes.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { pageBlock } from '../support/page-blocks.ts';
+import { firstLoggedAtMs, Machine } from './machine.ts';
+
+// A type of file system that can be mounted only while /storage-is-up exists.
+const MOUNT_HELPER = '#!/bin/sh\n[ -e /storage-is-up ] && mount --internal-only --types tmpfs none "$2"';
+const MOUNT_FAILED = /^Failed to mount/;
+
+for (const [title, release] of [
+  ['Debian 12', 'bookworm'],
+  ['Debian 13', 'trixie'],
+])
+  describe(`CTDB and its storage on ${title}`, () => {
+    let node;
+
+    before(async () => {
+      node = await Machine.create(release, 'fs1', '10.0.0.1');
+      await node.run(`echo '${MOUNT_HELPER}' | install /dev/stdin /usr/sbin/mount.storage
+        echo ${node.address} >/etc/ctdb/nodes; systemctl enable ctdb`);
+    });
+    after(() => node.destroy());
+
+    const followPage = (path) => node.run(pageBlock('sh share-unit').replaceAll('/srv/files', path));
+    const untilRunning = () =>
+      node.until('systemctl is-active ctdb; ctdb runstate first_recovery startup running');
+
+    async function setUp(path, mountPoint = path) {
+      await node.run(`systemctl stop ctdb 'ctdb-storage*' 'srv-*.mount'
+        touch /storage-is-up; mkdir -p ${mountPoint}
+        echo 'none ${mountPoint} storage _netdev 0 0' >/etc/fstab`);
+      await followPage(path);
+    }
+
+    /** The mount fails again and again, and there is no ctdbd. */
+    async function assertWaits(sinceMs) {
+      let failedMs = sinceMs;
+      for (let count = 0; count < 3; count += 1)
+        failedMs = await firstLoggedAtMs([node], MOUNT_FAILED, Math.ceil(failedMs) + 1);
+      assert.equal((await node.try('pgrep -x ctdbd')).output, '');
+    }
+
+    for (const [name, path, mountPoint] of [
+      ['a mount point', '/srv/files', '/srv/files'],
+      ['a path with a hyphen', '/srv/our-files', '/srv/our-files'],
+      ['a path below a mount point', '/srv/cluster/files', '/srv/cluster'],
+    ])
+      test(`with ${name}, CTDB stops before the unmount, and at boot waits for the storage`, async () => {
+        await setUp(path, mountPoint);
+        await node.run('systemctl start ctdb; rm /storage-is-up');
+        await untilRunning();
+        const shutdownMs = Date.now();
+        await node.shutDown();
+        const bootMs = Date.now();
+        await node.boot();
+        const stoppedMs = await firstLoggedAtMs([node], /^Stopped ctdb.service/, shutdownMs);
+        assert.ok(stoppedMs <= (await firstLoggedAtMs([node], /^Unmounting srv-/, shutdownMs)));
+        await assertWaits(bootMs);
+        await node.run('touch /storage-is-up');
+        await untilRunning();
+        await node.run(`findmnt --types tmpfs ${mountPoint}`);
+      });
+
+    test('with a plain directory, CTDB starts', async () => {
+      await node.run('systemctl stop ctdb; mkdir /srv/plain');
+      await followPage('/srv/plain');
+      await node.run('systemctl start ctdb');
+      await untilRunning();
+    });
+
+    test('the block binds a CTDB that already runs to the mount', async () => {
+      await setUp('/srv/files');
+      await node.run(`systemctl stop ctdb-storage.target; rm /etc/systemd/system/ctdb.service.d/site.conf
+        systemctl daemon-reload; systemctl start ctdb`);
+      const pid = await node.run('systemctl show ctdb -P MainPID');
+      await followPage('/srv/files');
+      assert.equal(await node.run('systemctl show ctdb -P MainPID'), pid);
+      await node.run('systemctl stop /srv/files');
+      assert.equal(await node.run('systemctl show ctdb -P ActiveState'), 'inactive\n');
+    });
+
+    test("a restart after an unmount behind systemd's back waits, also beyond the time for a start", async () => {
+      await setUp('/srv/files');
+      await node.run('systemctl start ctdb; rm /storage-is-up; umount /srv/files');
+      await node.until('! systemctl is-active /srv/files');
+      const sinceMs = Date.now();
+      await node.run(`printf '[Service]\\nTimeoutStartSec=10\\n' >/etc/systemd/system/ctdb.service.d/short.conf
+        systemctl daemon-reload; systemctl restart --no-block ctdb`);
+      await assertWaits(
+        await firstLoggedAtMs([node], /^ctdb.service: start-pre operation timed out/, sinceMs),
+      );
+      await node.run(`rm /etc/systemd/system/ctdb.service.d/short.conf; systemctl daemon-reload
+        touch /storage-is-up`);
+      await untilRunning();
+    });
+
+    test('a stop ends the wait', async () => {
+      await setUp('/srv/files');
+      await node.run('systemctl stop /srv/files; rm /storage-is-up; systemctl start --no-block ctdb');
+      await node.until('[ $(systemctl show ctdb -P SubState) = start-pre ]');
+      await node.run('systemctl stop ctdb');
+      // Neither is followed by a restart.
+      assert.match(await node.run('systemctl show ctdb -P SubState'), /^(dead|failed)$/m);
+      await node.run('touch /storage-is-up; systemctl start ctdb; mountpoint /srv/files');
+    });
+  });
