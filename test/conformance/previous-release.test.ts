@@ -9,7 +9,7 @@ import { Authority } from '../support/certificates.ts';
 import { configOf } from '../support/config-text.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { GUIDE_IDS } from '../support/failure-guide.ts';
-import { codeOf, namedIn } from '../support/identifiers.ts';
+import { codeOf, namedIn, RETIRED_IDS } from '../support/identifiers.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { RELEASES } from '../support/previous-release.ts';
@@ -185,12 +185,15 @@ function compareWith(release) {
     }
   });
 
-  test('no identifier of a message has gone from the guide or from the source', async () => {
+  test('no identifier of a message has gone from the guide, and only retired ones from the source', async () => {
     const guide = await importPrevious('test/support/failure-guide.ts');
     // No command line led to this one: it only closed a case for the type checker.
     const old = guide.GUIDE_IDS.filter((id) => id !== 'cli-other');
     assertNoneGone(old, GUIDE_IDS);
-    assertNoneGone(namedIn(codeOf('src/**/*.ts', release.tree), old), namedIn(codeOf('src/**/*.ts'), old));
+    assertNoneGone(namedIn(codeOf('src/**/*.ts', release.tree), old), [
+      ...namedIn(codeOf('src/**/*.ts'), old),
+      ...RETIRED_IDS,
+    ]);
   });
 }
 
