@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { before, describe, test } from 'node:test';
 import { sampleConfig } from '../../packaging/release/sample-config.ts';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { runAdmin } from '../support/admin-command.ts';
+import { NEEDS_FUSE, withFuseOn } from '../support/fuse.ts';
 import { makeSandbox } from '../support/join-sandbox.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
@@ -33,17 +35,30 @@ async function complaints(node, prefix = '') {
 
 const labels = (findings) => findings.map(({ verdict, id }) => `${verdict} ${id}`);
 
+/** The only member of a cluster, once it serves. It has no other complaint than `members-few`. */
+async function loneMember(name) {
+  const node = await joined(name, `${name}=10.0.0.1,etcd-only`, 'fs1=10.0.0.2,ctdb-only');
+  await waitFor(
+    'status finds the lock free',
+    async () => (await node.try('ctdb_etcd_lock status')).status === 1,
+  );
+  return node;
+}
+
+/** Asserts that `check` has one more complaint than `members-few`: the warning of a risk, which says that. */
+async function assertAtRisk(node, says, prefix) {
+  const found = (await complaints(node, prefix)).filter(({ id }) => id !== 'members-few');
+  assert.deepEqual(labels(found), ['warning joined-at-risk']);
+  assert.match(found[0].text, says);
+}
+
 describe('after join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
   before(async () => {
     directory = await temporaryDirectory('bundles');
   });
 
   test('an etcd-only machine is judged as a member, and its expired certificates name init and join', async () => {
-    using node = await joined('vote', 'vote=10.0.0.1,etcd-only', 'fs1=10.0.0.2,ctdb-only');
-    await waitFor(
-      'status finds the lock free',
-      async () => (await node.try('ctdb_etcd_lock status')).status === 1,
-    );
+    using node = await loneMember('vote');
     assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
 
     const expired = await complaints(node, clockAhead('6 years'));
@@ -57,6 +72,85 @@ describe('after join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
 
     await node.run('echo damaged >/etc/ctdb-etcd/cluster.json');
     assert.deepEqual(labels(await complaints(node)), ['problem setup-damaged']);
+  });
+
+  test('a warning names what the running member lacks for its next start', async () => {
+    using node = await loneMember('start');
+    for (const [breakage, says, repair] of [
+      ['mv /run/bin /run/aside', /\/run\/bin\/etcd/, 'mv /run/aside /run/bin'],
+      [
+        'install -m 700 /bin/true /run/own; mount --bind /run/own /run/bin/etcd',
+        /etcd.*users/,
+        'umount /run/bin/etcd',
+      ],
+      [
+        'mv /etc/systemd/system/ctdb-etcd.service /run',
+        /ctdb-etcd\.service/,
+        'mv /run/ctdb-etcd.service /etc/systemd/system',
+      ],
+      [
+        'mv /var/lib/ctdb-etcd /var/lib/aside',
+        /\/var\/lib\/ctdb-etcd\//,
+        'mv /var/lib/aside /var/lib/ctdb-etcd',
+      ],
+      ['ln -s nowhere /etc/ctdb-etcd/local.env', /local\.env/, 'rm /etc/ctdb-etcd/local.env'],
+    ]) {
+      await node.run(breakage);
+      await assertAtRisk(node, says);
+      await node.run(repair);
+    }
+    assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
+  });
+
+  test('less than 256 MB for the data or for the log is a warning', async () => {
+    using node = await loneMember('space');
+    await node.run('mkdir /run/small /run/large; mount -t tmpfs -o size=255000000 tmpfs /run/small');
+    await node.run('mount -t tmpfs -o size=257000000 tmpfs /run/large');
+    const place = (data, wal) =>
+      node.run(`printf 'ETCD_DATA_DIR=/run/${data}\\nETCD_WAL_DIR=/run/${wal}\\n' >/etc/ctdb-etcd/local.env`);
+    await place('small', 'large');
+    await assertAtRisk(node, /^\/run\/small .* 256 MB/);
+    await place('large', 'small');
+    await assertAtRisk(node, /^\/run\/small .* 256 MB/);
+    await place('large', 'large');
+    assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
+  });
+
+  test('check exits with a warning while the disk of the log hangs', NEEDS_FUSE, async () => {
+    using node = await loneMember('hang');
+    await node.run('mkdir /run/wal; echo ETCD_WAL_DIR=/run/wal >/etc/ctdb-etcd/local.env');
+    const hang =
+      'kill -USR1 $(cat /run/fuse); until grep -q stopped /proc/$(cat /run/fuse)/status; do :; done';
+    const prefix = [...withFuseOn('/run/wal', '/run/fuse'), 'sh', '-c', `${hang}; exec "$@"`, 'sh'];
+    await assertAtRisk(node, /\/run\/wal: no answer/, prefix.map(shellWord).join(' '));
+  });
+
+  test("without root, check notes that it cannot see the member's disk, and still misses its program", async () => {
+    using node = await loneMember('user');
+    await node.run(
+      'chmod 644 /etc/ctdb/etcd /etc/ctdb-etcd/client.pem; chmod 700 /var/lib/ctdb-etcd; mv /run/bin /run/aside',
+    );
+    await node.run('install /usr/libexec/ctdb/ctdb_etcd_lock $(which systemctl) /run');
+    const user = 'PATH=/run:$PATH setpriv --reuid=65534 --regid=65534 --clear-groups';
+    const { results } = JSON.parse((await node.try(`cd /; ${user} /run/ctdb_etcd_lock check --json`)).stdout);
+    const found = results.filter(({ id }) => id === 'joined-at-risk');
+    assert.deepEqual(labels(found), ['warning joined-at-risk', 'note joined-at-risk']);
+    assert.match(found[1].text, /\/var\/lib\/ctdb-etcd.* root/);
+  });
+
+  test('the settings for etcd 3.5 are outdated once the member runs 3.6, and those for 3.6 never are', async () => {
+    using node = await loneMember('later');
+    // Debian has no etcd 3.6, so this is the one fact that is made up.
+    const script = `const { inspectJoined } = await import('${import.meta.resolve('../../src/commands/check/joined-facts.ts')}');
+      for (const version of [undefined, '3.5.30', '3.6.0', '3.10.1']) {
+        const probes = [{ endpoint: '10.0.0.1:2379', version }];
+        const joined = await inspectJoined({ run: async () => ({ kind: 'missing' }) }, { probes });
+        console.log(joined.outdatedFiles.join());
+      }`;
+    const outdated = () => node.run(`${process.execPath} --input-type=module -e ${shellWord(script)}`);
+    assert.equal(await outdated(), `\n\n${'/etc/ctdb-etcd/etcd.env\n'.repeat(2)}`);
+    await node.run('sed -i s/EXPERIMENTAL_// /etc/ctdb-etcd/etcd.env');
+    assert.equal(await outdated(), '\n\n\n\n');
   });
 
   test('on a terminal of 80 columns, no command leaves a line for the terminal to break', async () => {

@@ -44,7 +44,7 @@ async function gather(
   const system = await withMemberOnly(context, options.config).catch(asDiagnostic);
   if (system instanceof DiagnosticError) Object.assign(facts, { configFailure: system });
   else await gatherFacts(facts, choiceOf(options), system, how);
-  if (facts.config?.tls.certFile === FILES.client) facts.joined ??= await inspectJoined(context);
+  if (facts.config?.tls.certFile === FILES.client) facts.joined ??= await inspectJoined(context, facts);
   await naming;
 }
 

@@ -21,9 +21,10 @@ function joinedFacts() {
     own: {
       name: 'etcd1',
       endpoint: 'etcd1:2379',
-      service: { subState: 'running', restarts: 0, startedAgoMs: 1_000 },
+      service: { subState: 'running', fileState: 'enabled', restarts: 0, startedAgoMs: 1_000 },
     },
     outdatedFiles: [],
+    risks: [],
   };
   Object.assign(facts.ctdb, {
     roles: nodes(0, 1, 2).map((node) => ({ ...node, isThisNode: node.pnn === 0 })),
@@ -42,6 +43,7 @@ const down = (index) => (facts) => {
 };
 const remove = (index) => [down(index), (facts) => facts.memberLists[0].members.splice(index, 1)];
 const service = (state) => (facts) => Object.assign(facts.joined.own.service, state);
+const risk = (one) => (facts) => facts.joined.risks.push(one);
 const ctdb = (changes) => (facts) => Object.assign(facts.ctdb, changes);
 const peerHas = (list) => (facts) => (facts.ctdb.peers[0].nodes = list);
 const top = (changes) => (facts) => Object.assign(facts, changes);
@@ -104,6 +106,17 @@ const ROWS = [
     'joined-outdated',
     /\/a; .*join/,
   ],
+  [
+    'the member has a risk',
+    [risk({ message: 'no room', remedy: 'make some' })],
+    'joined-at-risk',
+    /no room; make/,
+  ],
+  ['only root could tell of a risk', [risk({ message: 'no access', needsRoot: true })], ''],
+  ['the member is not enabled', [service({ fileState: 'disabled' })], 'joined-at-risk', /systemctl enable/],
+  ['the member is enabled until the boot', [service({ fileState: 'enabled-runtime' })], 'joined-at-risk'],
+  ['systemd does not say what it starts', [service({ fileState: undefined })], 'joined-at-risk', /not say/],
+  ['the node has no member', [(facts) => (facts.joined.own = undefined)], ''],
   ['etcd has grown', [add(FOURTH)], 'joined-behind', /added etcd4/],
   ['etcd has a learner', [add({ ...FOURTH, isLearner: true })], ''],
   ['etcd has no quorum to confirm its list', [add(FOURTH), top({ view: undefined })], 'members-missing'],

@@ -1,0 +1,70 @@
+/**
+ * A running member shows nothing of what it needs only at a start, or when its log grows. Programs look at the files, so
+ * that a file system that hangs holds no thread of this process.
+ */
+import type { CommandOutcome, RunCommand } from '../../base/command.ts';
+import { asDiagnostic, DiagnosticError, errorText } from '../../base/errors.ts';
+import { outputOf } from '../../ctdb/tool/run.ts';
+import type { MemberRisk } from '../../inspect/joined.ts';
+import { FILES } from '../../setup/layout.ts';
+import { findDataPlace } from '../../setup/member-data.ts';
+
+const TIMEOUT_MS = 3_000;
+// etcd reserves each file of its log as a whole, with 64 MB, and exits if it cannot. The rest is time to make room.
+const LEAST_FREE_MB = 256;
+
+/**
+ * @param program the etcd that the unit runs; undefined without a unit
+ * @param standard the data directory, unless local.env moves it
+ */
+export async function findRisks(
+  run: RunCommand,
+  program: string | undefined,
+  standard: string,
+): Promise<MemberRisk[]> {
+  const risks = await Promise.all([programRisk(run, program), diskRisk(run, standard)]);
+  return risks.filter((risk) => risk !== undefined);
+}
+
+function whyFailed(outcome: CommandOutcome): string {
+  if (outcome.kind === 'timeout') return `no answer within ${TIMEOUT_MS / 1_000} s`;
+  // The programs end their complaint with the reason.
+  return outcome.kind === 'exited' ? errorText(outcome.stderr.replace(/.*: /s, '')) : outcome.kind;
+}
+
+async function programRisk(run: RunCommand, program: string | undefined): Promise<MemberRisk | undefined> {
+  if (program === undefined) return { message: `${FILES.unit} starts no etcd`, remedy: 'run join again' };
+  const outcome = await run('stat', ['--dereference', '--format=%A', program], TIMEOUT_MS);
+  const mode = outputOf(outcome);
+  if (mode?.endsWith('x') === true) return undefined;
+  return {
+    message: `the member needs ${program} for its next start: ${mode === undefined ? whyFailed(outcome) : 'not all users may run it'}`,
+    remedy: 'install etcd again, or name its new place with join --etcd',
+  };
+}
+
+/** Data and log are on one disk as a rule, so one message is enough. */
+async function diskRisk(run: RunCommand, standard: string): Promise<MemberRisk | undefined> {
+  const place = await findDataPlace(standard).catch(asDiagnostic);
+  if (place instanceof DiagnosticError) return { message: place.message, remedy: place.remedy };
+  const [data, wal] = await Promise.all([spaceRisk(run, place.data), spaceRisk(run, place.wal)]);
+  return data ?? wal;
+}
+
+async function spaceRisk(run: RunCommand, directory: string): Promise<MemberRisk | undefined> {
+  // %a leaves out the blocks that are kept for root, which the member is not.
+  const outcome = await run('stat', ['--file-system', '--format=%a %S', directory], TIMEOUT_MS);
+  const [blocks, blockBytes] = outputOf(outcome)?.split(' ').map(Number) ?? [];
+  if (blocks === undefined || blockBytes === undefined)
+    return {
+      message: `cannot tell the free space of the member's ${directory}: ${whyFailed(outcome)}`,
+      remedy: 'see to that directory and its disk',
+      // Only root and the member may enter its directories.
+      needsRoot: outcome.kind === 'exited' && process.getuid?.() !== 0,
+    };
+  if (blocks * blockBytes >= LEAST_FREE_MB * 1e6) return undefined;
+  return {
+    message: `${directory} has less than ${LEAST_FREE_MB} MB of free space, and the member exits when there is none`,
+    remedy: 'make room on that disk',
+  };
+}
