@@ -48,7 +48,7 @@ for (const [version, release] of [
 ])
   stage(`on CTDB ${version}`, { release, ...WITHOUT_SMBD }, (scene) => {
     // CTDB itself ignores such a broadcast from 4.22.4 on.
-    scene.long('the leader leads on after the late broadcast of a former one', async (trial) => {
+    scene('the leader leads on after the late broadcast of a former one', async (trial) => {
       const { leader, other, judge } = trial;
       using own = connectTo(leader.socketPath());
       await own.client.caughtUp(); // ctdbd delivers a message before it acts on the controls that came with it
@@ -61,29 +61,26 @@ for (const [version, release] of [
       assert.deepEqual([new Set(sinceThen()), judge.lines(/^Start election/)], [new Set([leader.pnn]), []]);
     });
 
-    scene.long(
-      "no recovery waits for a leader's shutdown event that opens a database",
-      async (trial, _, test) => {
-        const { leader, other } = trial;
-        await other.ctdb('attach', 'registry.tdb', 'persistent');
-        // As Debian's init script of smbd does with `include = registry`, a moment after the holder has let go.
-        await trial.onEvents(leader, 'shutdown', 'sleep 0.5; net conf list && touch /tmp/opened');
-        await trial.untilReadyToRecover();
-        await DEPARTURES['shut down'](trial, leader);
-        const { atMs: fromMs } = await trial.awaitLine(/^Shutdown sequence commencing/, [leader]);
-        const { atMs: frozenAtMs } = await trial.awaitLine(/^Recovery mode set to ACTIVE/, [other]);
-        const { atMs } = await trial.awaitLine(RECOVERED, [other]);
-        test.diagnostic(
-          `recovered after ${seconds(atMs - fromMs)}, with ${seconds(atMs - frozenAtMs)} in recovery mode`,
-        );
-        const { status } = await leader.run('rm', ['/tmp/opened']);
-        await trial.end();
-        assert.equal(status, 0, 'the event has not opened the database');
-      },
-    );
+    scene("no recovery waits for a leader's shutdown event that opens a database", async (trial, _, test) => {
+      const { leader, other } = trial;
+      await other.ctdb('attach', 'registry.tdb', 'persistent');
+      // As Debian's init script of smbd does with `include = registry`, a moment after the holder has let go.
+      await trial.onEvents(leader, 'shutdown', 'sleep 0.5; net conf list && touch /tmp/opened');
+      await trial.untilReadyToRecover();
+      await DEPARTURES['shut down'](trial, leader);
+      const { atMs: fromMs } = await trial.awaitLine(/^Shutdown sequence commencing/, [leader]);
+      const { atMs: frozenAtMs } = await trial.awaitLine(/^Recovery mode set to ACTIVE/, [other]);
+      const { atMs } = await trial.awaitLine(RECOVERED, [other]);
+      test.diagnostic(
+        `recovered after ${seconds(atMs - fromMs)}, with ${seconds(atMs - frozenAtMs)} in recovery mode`,
+      );
+      const { status } = await leader.run('rm', ['/tmp/opened']);
+      await trial.end();
+      assert.equal(status, 0, 'the event has not opened the database');
+    });
 
     for (const [way, depart] of Object.entries(DEPARTURES))
-      scene.long(
+      scene(
         `the records of a leader that is no lmaster can be read when it is ${way}`,
         async (trial, _, test) => {
           const { leader, other, judge } = trial;

@@ -12,7 +12,7 @@ import { metricsOf, sumOf } from '../support/etcd-metrics.ts';
 import { ADDED_RELEASES, DEFAULT_RELEASE, etcdVersion } from '../support/etcd-programs.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
-import { Bed, SHORT } from './support/bed.ts';
+import { Bed } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
 import { startAgain } from './support/events.ts';
 import { ETCD_ADDRESSES, makeHub } from './support/hub.ts';
@@ -51,7 +51,7 @@ async function assertScriptIsOk(node, test) {
 
 const flagsOf = async (bed, node) => (await bed.ctdb.status(node))?.flags[node.pnn];
 
-for (const release of SHORT ? ['bookworm'] : CTDB_RELEASES) {
+for (const release of CTDB_RELEASES) {
   void it(`the event script on the CTDB of ${release}`, async (test) => {
     await using bed = await Bed.make({ release });
     const { ctdb, etcd } = bed;

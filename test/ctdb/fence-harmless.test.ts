@@ -35,15 +35,13 @@ async function unhealthyLeaderIsCutOff(trial, play, test) {
   test.diagnostic(`its file is granted ${seconds(afterMs)} after the cut; ${refusals} helpers left the lock`);
 }
 
-stage('on CTDB 4.22', { release: 'trixie' }, (scene) =>
-  scene.long(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff),
-);
+stage('on CTDB 4.22', { release: 'trixie' }, (scene) => scene(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff));
 
 stage('with the default profile', { profile: 'default' }, (scene) => {
-  scene.long(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff);
+  scene(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff);
 
   for (const lengthS of [19, 22])
-    scene.long(`a follower is stunned for ${lengthS} s, and no other node stops`, (trial, play) =>
+    scene(`a follower is stunned for ${lengthS} s, and no other node stops`, (trial, play) =>
       play({
         ...stunned(trial, trial.other),
         lasts: () =>
@@ -55,10 +53,10 @@ stage('with the default profile', { profile: 'default' }, (scene) => {
 });
 
 stage('with the fast profile', {}, (scene) => {
-  scene.long(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff);
+  scene(UNHEALTHY_LEADER, unhealthyLeaderIsCutOff);
 
   // Until its monitor event has failed, it is a healthy holder, for which the others have to stop.
-  scene.long(
+  scene(
     'a leader loses the nodes and then its storage, and the healthy nodes come back',
     async (trial, play, test) => {
       const { ctdb, leader, other, network } = trial;
@@ -74,7 +72,7 @@ stage('with the fast profile', {}, (scene) => {
     },
   );
 
-  scene.long('a lone survivor that was unhealthy comes back', async (trial, play, test) => {
+  scene('a lone survivor that was unhealthy comes back', async (trial, play, test) => {
     const { ctdb, leader, other, others } = trial;
     let cure;
     const fault = async () => {
@@ -123,7 +121,7 @@ async function disableFailover({ nodes }) {
 }
 
 stage('with failover disabled', { addressesPerNode: 0, prepare: disableFailover }, (scene) =>
-  scene.long('ctdbd hangs, and the node has its address when it serves again', async (trial, play) => {
+  scene('ctdbd hangs, and the node has its address when it serves again', async (trial, play) => {
     const { other } = trial;
     const address = staticOf(other);
     await other.ip('address', 'add', `${address}/16`, 'dev', 'eth0');
@@ -133,7 +131,7 @@ stage('with failover disabled', { addressesPerNode: 0, prepare: disableFailover 
 );
 
 stage('with ten addresses a node, and a slow event script', { addressesPerNode: 10 }, (scene) =>
-  scene.long('no address is on two nodes', async (trial, play, test) => {
+  scene('no address is on two nodes', async (trial, play, test) => {
     const { ctdb, leader, other } = trial;
     const script = followerIsCutOff(trial, 'nodes');
     const fault = async () => {

@@ -6,7 +6,7 @@ import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { childrenOf, processState, spawnTied } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
-import { Bed, SHORT, startEtcd } from './support/bed.ts';
+import { Bed, startEtcd } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
 import { eventNamed } from './support/events.ts';
 import { Judge } from './support/judge.ts';
@@ -16,8 +16,6 @@ import { Scene } from './support/scene.ts';
 import { withMemberOf } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
 import { BANNED, FENCED } from './support/log.ts';
-
-const long = SHORT ? () => undefined : it;
 
 const zombiesBelow = (pid) => (processState(pid) === 'Z' ? [pid] : childrenOf(pid).flatMap(zombiesBelow));
 
@@ -34,10 +32,10 @@ const etcdIsAway = (trial) => ({
 });
 
 stage('nobody stops', {}, (scene) => {
-  scene.long('when etcd is away', (trial, play) => play(etcdIsAway(trial)));
+  scene('when etcd is away', (trial, play) => play(etcdIsAway(trial)));
 
   for (const role of ['leader', 'other'])
-    scene.long(
+    scene(
       `when ${role === 'leader' ? 'the leader' : 'a follower'} loses its power, with its member`,
       (trial, play) => {
         const node = trial[role];
@@ -47,7 +45,7 @@ stage('nobody stops', {}, (scene) => {
 });
 
 stage('with the default profile, nobody stops', { profile: 'default' }, (scene) => {
-  scene.long("when the leader's network is gone for 10 s, with its member", (trial, play) => {
+  scene("when the leader's network is gone for 10 s, with its member", (trial, play) => {
     const { leader, other, network } = trial;
     const script = { fault: () => network.cut(leader, 'nodes', 'etcd'), lasts: () => delay(10_000) };
     return play({
@@ -56,7 +54,7 @@ stage('with the default profile, nobody stops', { profile: 'default' }, (scene) 
     });
   });
 
-  scene.long('when etcd is away on a busy machine', async (trial, play) => {
+  scene('when etcd is away on a busy machine', async (trial, play) => {
     const script = etcdIsAway(trial);
     const fault = () => {
       trial.defer(burden(16));
@@ -123,57 +121,54 @@ void describe('no healthy node is fenced', () => {
     'leader may not lead',
     'helper is upgraded',
   ])
-    long(`when: ${name}`, () => scene.play(eventNamed(name), 0));
+    void it(`when: ${name}`, () => scene.play(eventNamed(name), 0));
 });
 
-long(
-  'a ctdbd that is PID 1, with its own CTDB_BASE and CTDB_SOCKET, is fenced, and no other on its host',
-  async () => {
-    // As PID 1, CTDB 4.17 crashes when it freezes a database.
-    await using bed = await Bed.make({ nodes: 1, release: 'forky' });
-    const node = bed.ctdb.node(0);
-    const judge = new Judge(bed.ctdb);
-    const base = join(bed.ctdb.shared, 'second');
-    for (const name of ['events/legacy', 'run', 'var', 'volatile', 'persistent', 'state'])
-      await mkdir(join(base, name), { recursive: true });
-    await writeFile(join(base, 'nodes'), `127.0.0.2\n127.0.0.3\n`);
-    await writeFile(join(base, 'etcd'), node.plan.etcdConfig);
-    await writeFile(join(base, 'notify.sh'), '#!/bin/sh\n', { mode: 0o755 });
-    const databases = ['volatile', 'persistent', 'state'].map(
-      (kind) => `  ${kind} database directory = /shared/second/${kind}\n`,
+void it('a ctdbd that is PID 1, with its own CTDB_BASE and CTDB_SOCKET, is fenced, and no other on its host', async () => {
+  // As PID 1, CTDB 4.17 crashes when it freezes a database.
+  await using bed = await Bed.make({ nodes: 1, release: 'forky' });
+  const node = bed.ctdb.node(0);
+  const judge = new Judge(bed.ctdb);
+  const base = join(bed.ctdb.shared, 'second');
+  for (const name of ['events/legacy', 'run', 'var', 'volatile', 'persistent', 'state'])
+    await mkdir(join(base, name), { recursive: true });
+  await writeFile(join(base, 'nodes'), `127.0.0.2\n127.0.0.3\n`);
+  await writeFile(join(base, 'etcd'), node.plan.etcdConfig);
+  await writeFile(join(base, 'notify.sh'), '#!/bin/sh\n', { mode: 0o755 });
+  const databases = ['volatile', 'persistent', 'state'].map(
+    (kind) => `  ${kind} database directory = /shared/second/${kind}\n`,
+  );
+  await writeFile(
+    join(base, 'ctdb.conf'),
+    `[cluster]\n  node address = 127.0.0.2\n  cluster lock = !${HELPER} --name SECOND\n[database]\n${databases.join('')}`,
+  );
+  const env = [
+    'CTDB_TEST_MODE=yes',
+    'CTDB_TEST_HELPER_BINDIR=/usr/libexec/ctdb',
+    'CTDB_BASE=/shared/second',
+    'CTDB_SOCKET=/run/second.socket',
+  ];
+  const asInit = ['unshare', '--pid', '--fork', '--mount-proc', '--propagation', 'unchanged', 'setsid'];
+  const second = spawnTied('nsenter', node.entry('env', [...env, ...asInit, 'ctdbd', '--interactive']), {
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  let log = '';
+  second.stderr.setEncoding('utf8').on('data', (text) => (log += text));
+  const logs = (pattern) =>
+    waitFor('a line', () => pattern.test(log), { withinMs: 120_000, everyMs: 250 }).catch(() =>
+      assert.match(log, pattern),
     );
-    await writeFile(
-      join(base, 'ctdb.conf'),
-      `[cluster]\n  node address = 127.0.0.2\n  cluster lock = !${HELPER} --name SECOND\n[database]\n${databases.join('')}`,
-    );
-    const env = [
-      'CTDB_TEST_MODE=yes',
-      'CTDB_TEST_HELPER_BINDIR=/usr/libexec/ctdb',
-      'CTDB_BASE=/shared/second',
-      'CTDB_SOCKET=/run/second.socket',
-    ];
-    const asInit = ['unshare', '--pid', '--fork', '--mount-proc', '--propagation', 'unchanged', 'setsid'];
-    const second = spawnTied('nsenter', node.entry('env', [...env, ...asInit, 'ctdbd', '--interactive']), {
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    let log = '';
-    second.stderr.setEncoding('utf8').on('data', (text) => (log += text));
-    const logs = (pattern) =>
-      waitFor('a line', () => pattern.test(log), { withinMs: 120_000, everyMs: 250 }).catch(() =>
-        assert.match(log, pattern),
-      );
-    await logs(/as PID: 1$[^]*Recovery has finished/m);
+  await logs(/as PID: 1$[^]*Recovery has finished/m);
 
-    await node.cut('etcd');
-    await logs(/\[fence-no-etcd\][^]*Banning this node/);
-    await node.reconnect('etcd');
-    await logs(/Banning timed out[^]*Recovery has finished/);
-    assert.deepEqual([...judge.lines(FENCED), ...judge.lines(BANNED)], []);
-    await waitFor('ctdbd has reaped the fence', () => zombiesBelow(second.pid).length === 0);
-  },
-);
+  await node.cut('etcd');
+  await logs(/\[fence-no-etcd\][^]*Banning this node/);
+  await node.reconnect('etcd');
+  await logs(/Banning timed out[^]*Recovery has finished/);
+  assert.deepEqual([...judge.lines(FENCED), ...judge.lines(BANNED)], []);
+  await waitFor('ctdbd has reaped the fence', () => zombiesBelow(second.pid).length === 0);
+});
 
-long('with RecoveryDropAllIPs raised, clients work through 5 minutes without etcd', async (test) => {
+void it('with RecoveryDropAllIPs raised, clients work through 5 minutes without etcd', async (test) => {
   await using scene = await Scene.make({ files: true, tunables: { RecoveryDropAllIPs: 86_400 } });
   const judge = new Judge(scene.ctdb);
   const { seen } = await scene.play(eventNamed('etcd dies'), 300);
