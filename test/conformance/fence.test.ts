@@ -20,6 +20,8 @@ import { childrenOf, isRunning, processState, run, runChecked } from '../support
 const THIS_NODE = 0xf0000001;
 const [DISCONNECTED, STOPPED] = [0x1, 0x20];
 const NODE_2_IS_LOST = { flags: [0, 0, DISCONNECTED], leader: null };
+// The rule's verdict, with -vv.
+const CTDBD_HANGS = /Fence: fence-ctdbd/;
 const SHORT_KEEPALIVE = {
   tunables: { KeepaliveInterval: 1, KeepaliveLimit: 6, ControlTimeout: 60, EnableBans: 1 },
 };
@@ -375,7 +377,7 @@ void describe('the fence', { concurrency: 4 }, () => {
       ctdbd.set(SHORT_KEEPALIVE);
       await ctdbd.rounds(6);
       ctdbd.process.kill('SIGSTOP');
-      await ctdbd.until('the rule has a cause', () => /Fence: fence-ctdbd/.test(ctdbd.log));
+      await ctdbd.until('the rule has a cause', () => CTDBD_HANGS.test(ctdbd.log));
       if (fence === 'yes')
         await ctdbd.until('the addresses are removed', () => ctdbd.removedAddresses.length > 0);
       ctdbd.process.kill('SIGCONT');
@@ -389,7 +391,7 @@ void describe('the fence', { concurrency: 4 }, () => {
     });
 
   test('does not take its own stall for a hang of ctdbd, whose answer waits unread', async () => {
-    await using ctdbd = await startNode();
+    await using ctdbd = await startNode({}, ['-vv']);
     const [smbd, fence] = [await ctdbd.startSmbd(), await ctdbd.fence()];
     ctdbd.set(SHORT_KEEPALIVE);
     await ctdbd.rounds(6);
@@ -401,7 +403,8 @@ void describe('the fence', { concurrency: 4 }, () => {
       process.kill(fence.pid, 'SIGCONT');
     }
     await ctdbd.rounds(3);
-    assert.deepEqual([ctdbd.lines('fence-ctdbd'), ctdbd.state.bans, alive(smbd)], [[], 0, ALL_OF_SMBD]);
+    assert.doesNotMatch(ctdbd.log, CTDBD_HANGS);
+    assert.deepEqual([ctdbd.state.bans, alive(smbd)], [0, ALL_OF_SMBD]);
   });
 
   test('asks all nodes for a takeover run, because only the leader acts on it', async () => {
