@@ -4,8 +4,12 @@ import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';
 import { firstLoggedAtMs, Machine } from './machine.ts';
 
-// A type of file system that can be mounted only while /storage-is-up exists.
-const MOUNT_HELPER = '#!/bin/sh\n[ -e /storage-is-up ] && mount --internal-only --types tmpfs none "$2"';
+// A type of file system that can be mounted only while /storage-is-up exists. With /storage-leaves-mount it fails
+// as GlusterFS does now and then: a FUSE mount without a daemon is still there when the command exits.
+const MOUNT_HELPER = `#!/bin/sh
+[ -e /storage-is-up ] && exec mount -i -t tmpfs none $2
+[ -e /storage-leaves-mount ] && mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 none $2 3<>/dev/fuse
+exit 1`;
 const MOUNT_FAILED = /^Failed to mount/;
 
 for (const [title, release] of [
@@ -30,6 +34,7 @@ for (const [title, release] of [
       await node.run(`systemctl stop ctdb 'ctdb-storage*' 'srv-*.mount'
         touch /storage-is-up; mkdir -p ${mountPoint}
         echo 'none ${mountPoint} storage _netdev 0 0' >/etc/fstab`);
+      await node.run(`mount ${mountPoint}; mkdir -p ${path}`);
       await followPage(path);
     }
 
@@ -92,6 +97,18 @@ for (const [title, release] of [
       );
       await node.run(`rm /etc/systemd/system/ctdb.service.d/short.conf; systemctl daemon-reload
         touch /storage-is-up`);
+      await untilRunning();
+    });
+
+    test('a failed mount that systemd takes for a success does not end the wait', async () => {
+      await setUp('/srv/files');
+      const sinceMs = Date.now();
+      await node.run(`systemctl stop /srv/files; rm /storage-is-up; touch /storage-leaves-mount
+        systemctl start --no-block ctdb`);
+      await firstLoggedAtMs([node], /^Mounted srv-files/, sinceMs);
+      await node.run('rm /storage-leaves-mount; umount /srv/files');
+      await assertWaits(Date.now());
+      await node.run('touch /storage-is-up');
       await untilRunning();
     });
 
