@@ -1,4 +1,5 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
+import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { ctdbEnvironment, isStarved, MutexParent, STARVED_TRIES } from './mutex-parent.ts';
 import { removeTemporaryDirectory, temporaryDirectory } from './processes.ts';
@@ -62,8 +63,10 @@ export class HelperBase {
         continue;
       }
       if (isWanted(helper)) return helper;
-      if (helper.bytes !== '3' || !isStarved(helper) || tries === STARVED_TRIES)
-        throw new Error(`Helper answered "${helper.bytes}": ${helper.stderr}`);
+      const said = `Helper answered "${helper.bytes}": ${helper.stderr}`;
+      if (helper.bytes !== '3' || !isStarved(helper)) throw new Error(said);
+      if (tries === STARVED_TRIES)
+        throw new Error(`The machine is too busy: the load is ${loadavg()[0].toFixed()}. ${said}`);
     }
   }
 
