@@ -35,7 +35,7 @@ for (const [name, state, started, booted, isTried] of [
   ['it is disabled, and the node has booted since', 'disabled', 'never', 'since', false],
 ])
   test(`CTDB has ${isTried ? '' : 'not '}been tried with a new ctdb.conf if ${name}`, async () => {
-    const run = systemctl({ 'ctdb.service': [state, started], 'sysinit.target': ['static', booted] });
+    const run = systemctl({ 'ctdb.service': [state, started], 'basic.target': ['static', booted] });
     const { isWanted, untriedForMs } = await inspectService(CONF, { run, clock });
     assert.equal(isWanted, state === 'enabled');
     assert.equal(Math.round(untriedForMs), isTried ? Infinity : WRITTEN_AGO_MS);
