@@ -11,7 +11,7 @@ const PATIENCE = { withinMs: 900_000, everyMs: 250 };
 /** How long a test waits for a fact: enough on a busy machine, but too short to sit out CTDB's ban of 300 s. */
 export const WAIT_MS = 240_000;
 
-const ip = (words) => runChecked('ip', words.split(' '));
+export const ip = (words) => runChecked('ip', words.split(' '));
 
 /** A Debian system with systemd and an unconfigured ctdb, in a container on the bridge of run.sh. */
 export class Machine {
@@ -113,6 +113,12 @@ export class Machine {
     return [...lines.matchAll(/^([\d.]+) \S+ \S+: (.*)/gm)]
       .filter(([, , message]) => pattern.test(message))
       .map(([, seconds]) => seconds * 1_000);
+  }
+
+  /** Mounts a directory of this machine there, also across reboots. A running machine sees it only if /run is shared. */
+  async bind(directory, path) {
+    mkdirSync(join(this.root, path));
+    await runChecked('mount', ['--bind', directory, join(this.root, path)]);
   }
 
   /** Copies a file into /root. */
