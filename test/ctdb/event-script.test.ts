@@ -202,8 +202,7 @@ void describe('with CTDB_ETCD_LOCK_UNHEALTHY=critical', () => {
     writeFileSync(gate, '');
     await waitFor('the monitor events wait', () => waits.every(existsSync), PATIENCE);
     for (const node of nodes) rmSync(inState(node, 'started'), { force: true });
-    await fault();
-    rmSync(gate);
+    await fault().finally(() => rmSync(gate));
   }
 
   /** Resolves when a monitor event on each of the nodes has read a result that is new, and not critical. */
@@ -226,10 +225,9 @@ void describe('with CTDB_ETCD_LOCK_UNHEALTHY=critical', () => {
   const FAULTS = {
     "the leader's event shutdown takes 8 s": (leader) => ({
       begin: async () => {
-        writeScript(leader, '47.slow.script', '[ $1 != shutdown ] || { rm $0; sleep 8; }');
-        const from = leader.log.end;
-        sendSignal(leader.ctdbd().pid, 'SIGTERM');
-        await leader.log.awaitLine(/^Shutdown sequence commencing/, from);
+        writeScript(leader, '47.slow.script', '[ $1 != shutdown ] || { : >/shared/slow; sleep 8; }');
+        void leader.run('ctdb', ['shutdown']);
+        await waitFor('the event runs', () => existsSync(join(bed.ctdb.shared, 'slow')), PATIENCE);
       },
       repair: () => startAgain(leader),
     }),
