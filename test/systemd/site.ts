@@ -5,7 +5,7 @@ import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
-import { Machine } from './machine.ts';
+import { firstLoggedAtMs, Machine } from './machine.ts';
 
 export const PUBLIC_ADDRESS = '10.0.0.100';
 const SMB_CONF =
@@ -19,7 +19,8 @@ export async function typeIn(machine, block, answers = []) {
   const { status, output } = await machine.try(
     `export HOME=/root\n{\n${block}} <<'TYPED'\n${answers.join('\n')}\nTYPED`,
   );
-  const ids = output.match(/(?<=\[)[a-z]+-[a-z\d-]+(?=\])/g);
+  // In an upgrade, `join` warns of old members that refuse a public address, and succeeds.
+  const ids = output.match(/(?<=\[)(?!join-peers)[a-z]+-[a-z\d-]+(?=\])/g);
   const isOnlySlow = status === 1 && ids?.every((id) => SLOWNESS_IDS.includes(id));
   assert.ok(status === 0 || isOnlySlow, `${machine.name}: ${block}\n${output}`);
   return output;
@@ -33,6 +34,21 @@ export async function exchangeKeys(machines) {
   for (const machine of machines) await typeIn(machine, block);
   const keys = await Promise.all(machines.map((machine) => machine.run('cat .ssh/id_ed25519.pub')));
   for (const machine of machines) await machine.run(`echo '${keys.join('')}' >>.ssh/authorized_keys`);
+}
+
+/** Before CTDB starts: the LAN is a /22, and the public addresses, one for each of three nodes, have a /24. */
+export const sendFromPublicAddresses = (node) =>
+  node.run(`ip address add ${node.address}/22 dev eth0; ip address delete ${node.address}/24 dev eth0
+    printf '%s/24 eth0\\n' ${PUBLIC_ADDRESS} 10.0.0.101 10.0.0.102 >/etc/ctdb/public_addresses`);
+
+/** Waits until the node sends to the LAN from a public address, and resolves to it. */
+export const sourceOf = async (node) =>
+  (await node.until("ip route get 10.0.0.50 | grep -oP 'src \\K10\\.0\\.0\\.10\\d'")).trim();
+
+/** How long systemd took to stop and start the node's member, the first time since then. */
+export async function memberRestartMs(node, sinceMs) {
+  const stoppingMs = await firstLoggedAtMs([node], /^Stopping ctdb-etcd\.service/, sinceMs);
+  return (await firstLoggedAtMs([node], /^Started ctdb-etcd\.service/, stoppingMs)) - stoppingMs;
 }
 
 /** A cluster, and the machine of its administrator, where `init` runs. */
@@ -219,8 +235,10 @@ export const listOf = (count, ...retired) =>
     (name, index) => `${name}=10.0.0.${index + 1}${retired.includes(name) ? ',retired' : ''}`,
   );
 
-export async function setUp(site, list) {
+/** @param change what else happens to each node before it joins */
+export async function setUp(site, list, change) {
   for (const index of list.keys()) await site.configure(await site.install(index + 1));
+  for (const node of site.nodes) await change?.(node);
   await exchangeKeys(site.nodes);
   await site.init(`ctdb_etcd_lock init --name FILES --out cluster-keys ${list.join(' ')}`);
   await site.start();

@@ -11,7 +11,15 @@ import { pageBlock } from '../support/page-blocks.ts';
 import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 import { firstLoggedAtMs } from './machine.ts';
-import { PUBLIC_ADDRESS, setUp, Site, typeIn } from './site.ts';
+import {
+  memberRestartMs,
+  PUBLIC_ADDRESS,
+  sendFromPublicAddresses,
+  setUp,
+  Site,
+  sourceOf,
+  typeIn,
+} from './site.ts';
 import { Writer } from './writer.ts';
 
 const UPGRADE = pageBlock('sh upgrade');
@@ -49,8 +57,8 @@ async function checksumOfProgramIn(deb) {
 // So that a mount below a machine's root appears in the running machine.
 before(() => runChecked('mount', ['--make-shared', '/run']));
 
-for (const [release, debian, downgrade] of [
-  [PREVIOUS, 'bookworm', UPGRADE],
+for (const [release, debian, downgrade, network] of [
+  [PREVIOUS, 'bookworm', UPGRADE, sendFromPublicAddresses],
   [RELEASE_1_3, 'trixie', DOWNGRADE_1_3],
 ])
   describe(`a cluster of release ${release.version}`, { skip: release.lacking }, () => {
@@ -59,7 +67,7 @@ for (const [release, debian, downgrade] of [
     before(async () => {
       oldDeb = await packageOf(release);
       site = await Site.create(debian, 3, await temporaryDirectory('storage'), oldDeb);
-      await setUp(site, LIST);
+      await setUp(site, LIST, network);
       await site.nodes[0].until('ctdb nodestatus all');
       for (const { root } of site.nodes)
         cpSync(join(site.admin.root, 'root/cluster-keys'), join(root, 'root/cluster-keys'), {
@@ -79,10 +87,13 @@ for (const [release, debian, downgrade] of [
 
     /** Afterwards all nodes run the program of that package, and serve. */
     async function install(t, deb, block, workplace) {
+      if (network !== undefined) for (const node of site.nodes) await sourceOf(node);
       const leader = site.node((await site.state()).holder);
       const startMs = Date.now();
       await follow(t, deb, block, workplace);
       t.diagnostic(`${Math.round((Date.now() - startMs) / 1_000)} s for three nodes`);
+      const restartsMs = await Promise.all(site.nodes.map((node) => memberRestartMs(node, startMs)));
+      t.diagnostic(`the members restart in ${restartsMs.map((ms) => (ms / 1_000).toFixed(1)).join(', ')} s`);
 
       const checksum = await checksumOfProgramIn(deb);
       for (const node of site.nodes) {
@@ -95,6 +106,7 @@ for (const [release, debian, downgrade] of [
       const takenMs = await firstLoggedAtMs(others, /Took cluster lock/, startMs);
       const stoppingMs = await firstLoggedAtMs([leader], /^Stopping ctdb/, startMs);
       assert.ok(takenMs < stoppingMs, 'the lead has moved before the leader stops');
+      return restartsMs;
     }
 
     test('serves on when it is half upgraded, and the old node leads and is cut off', async (t) => {
@@ -102,6 +114,9 @@ for (const [release, debian, downgrade] of [
       const half = UPGRADE.replace('$(ctdb listnodes)', `${fs1.address} ${fs2.address}`);
       await follow(t, newDeb(), half, fs2);
       await fs2.until(`ctdb_etcd_lock handover --to ${old.address}`);
+      // Otherwise CTDB would spread the addresses evenly again.
+      const failBack = (no) => fs2.run(`for n in 0 1 2; do ctdb -n $n setvar NoIPFailback ${no}; done`);
+      await failBack(1);
       await fs2.run(`ctdb moveip ${PUBLIC_ADDRESS} 2`);
       await old.until(`ip address show to ${PUBLIC_ADDRESS} | grep .`);
 
@@ -118,9 +133,14 @@ for (const [release, debian, downgrade] of [
       await runChecked('ip', ['link', 'set', old.name, 'master', 'hub']);
       await site.untilHealthy();
       await fs2.until('ctdb -T 5 nodestatus all');
+      await failBack(0);
+      await fs2.until('ctdb ipreallocate');
     });
 
-    test('is upgraded', (t) => install(t, newDeb(), UPGRADE, site.node('fs2')));
+    test('is upgraded, and no member sits out the 90 s that systemd gives by default', async (t) => {
+      const restartsMs = await install(t, newDeb(), UPGRADE, site.node('fs2'));
+      assert.ok(Math.max(...restartsMs) < 45_000);
+    });
 
     test('is downgraded, with bundles of this release, and has its old units again', async (t) => {
       await site.node('fs3').run('ctdb_etcd_lock init --out cluster-keys');
