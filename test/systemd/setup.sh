@@ -13,7 +13,7 @@ mkdir -p "$cache/systemd"
 exec 8>"$cache/systemd/lock"
 flock 8
 . test/setup/apt.sh
-install_debian_packages iproute2 iptables util-linux
+install_debian_packages e2fsprogs iproute2 iptables util-linux
 
 downloads=(etcd-server etcd-client samba samba-vfs-modules smbclient ethtool iptables nftables rsync openssh-server
   glusterfs-server)
