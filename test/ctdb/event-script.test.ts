@@ -182,7 +182,8 @@ void describe('with CTDB_ETCD_LOCK_UNHEALTHY=critical', () => {
     });
 
   before(async () => {
-    bed = await Bed.make();
+    // A check waits 4 s for a leader. With the default of 5 s, only one that begins with a slow shutdown would find none.
+    bed = await Bed.make({ leaderTimeoutS: 10 });
     for (const node of bed.ctdb.nodes) {
       await install(node);
       setOptions(node, { UNHEALTHY: 'critical' });
