@@ -138,6 +138,26 @@ describe('after join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.match(found[1].text, /\/var\/lib\/ctdb-etcd.* root/);
   });
 
+  test('a member with the settings of 1.6.0 is outdated until its restart, not only until join', async () => {
+    using node = await loneMember('old');
+    const restart = async () => {
+      await node.run(
+        'systemctl stop ctdb-etcd; while : 2>/dev/null </dev/tcp/10.0.0.1/2380; do sleep 0.1; done',
+      );
+      await node.run('systemctl enable ctdb-etcd');
+      await waitFor('the member serves', async () => (await node.try('ctdb_etcd_lock status')).status === 1);
+    };
+    const remedies = async () =>
+      (await complaints(node)).flatMap(({ id, remedy }) => (id === 'joined-outdated' ? remedy : []));
+    await node.run('sed -i /SAN_VERIFICATION/d /etc/ctdb-etcd/etcd.env');
+    await restart();
+    assert.match(String(await remedies()), / join /);
+    await node.run(`ctdb_etcd_lock join ${directory}/old/old.bundle`);
+    assert.match(String(await remedies()), /restart ctdb-etcd/);
+    await restart();
+    assert.deepEqual(await remedies(), []);
+  });
+
   test('the settings for etcd 3.5 are outdated once the member runs 3.6, and those for 3.6 never are', async () => {
     using node = await loneMember('later');
     // Debian has no etcd 3.6, so this is the one fact that is made up.

@@ -39,7 +39,10 @@ async function programRisk(run: RunCommand, program: string | undefined): Promis
   if (mode?.endsWith('x') === true) return undefined;
   return {
     message: `the member needs ${program} for its next start: ${mode === undefined ? whyFailed(outcome) : 'not all users may run it'}`,
-    remedy: 'install etcd again, or name its new place with join --etcd',
+    remedy:
+      outcome.kind === 'exited'
+        ? 'install etcd again, or name its new place with join --etcd'
+        : 'see to that file and its disk',
   };
 }
 
