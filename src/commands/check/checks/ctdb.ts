@@ -75,7 +75,7 @@ function notRunning({ service, lockString }: CtdbFacts, isLockFree: boolean): Fi
   return (service.isWanted && isLockFree ? problem : warning)(
     'ctdb-dead',
     `CTDB is ${service.isWanted ? 'enabled and ' : ''}not running on this node${isLockFree ? ', and nobody holds the lock that it names' : ''}`,
-    `${isLockFree ? 'if CTDB runs on another node, first make the cluster lock here the same as ctdb getreclock there; ' : ''}start it, and if it fails, see its log and systemctl status ctdb`,
+    `${isLockFree ? 'if CTDB runs on another node, first make the cluster lock here the same as ctdb getreclock there; ' : ''}start it, and if it fails or waits, see its log, systemctl status ctdb, and whether the storage is mounted`,
   );
 }
 
