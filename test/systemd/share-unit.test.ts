@@ -74,6 +74,17 @@ for (const [title, release] of [
       await untilRunning();
     });
 
+    test('the block follows a link, and changes nothing for a path that is not there', async () => {
+      await setUp('/srv/files');
+      await node.run('ln -s files /srv/link');
+      await followPage('/srv/link');
+      await assert.rejects(followPage('/srv/typo'), /typo: No such file/);
+      assert.match(
+        await node.run('systemctl daemon-reload; systemctl show ctdb-storage.target -P Requires'),
+        /srv-files\.mount/,
+      );
+    });
+
     test('the block binds a CTDB that already runs to the mount', async () => {
       await setUp('/srv/files');
       await node.run(`systemctl stop ctdb-storage.target; rm /etc/systemd/system/ctdb.service.d/site.conf
