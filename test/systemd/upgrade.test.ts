@@ -24,6 +24,7 @@ import { Writer } from './writer.ts';
 
 const UPGRADE = pageBlock('sh upgrade');
 const CHANGELOG = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8');
+const BEFORE_DOWNGRADE = /^```sh downgrade-1\.6\n(.*)/m.exec(CHANGELOG)[1];
 const DOWNGRADE_1_3 = UPGRADE.replace(
   /^.* join .*/m,
   () => /^```sh downgrade-1\.3\n(.*)/m.exec(CHANGELOG)[1],
@@ -144,6 +145,7 @@ for (const [release, debian, downgrade, network] of [
 
     test('is downgraded, with bundles of this release, and has its old units again', async (t) => {
       await site.node('fs3').run('ctdb_etcd_lock init --out cluster-keys');
+      for (const node of site.nodes) await node.run(BEFORE_DOWNGRADE);
       await install(t, oldDeb, downgrade, site.node('fs3'));
       assert.equal(await site.nodes[0].run(UNITS), oldUnits);
     });
