@@ -55,7 +55,7 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3
       const { status, stderr } = await node.try(`${LEAVE} --force; test ! -e /etc/ctdb-etcd`);
       assert.equal(await shared(), joined);
       assert.equal(status, 0, stderr);
-      assert.match(stderr, /\[setup-kept\][^]*disable ctdb.*\[leave-ctdb\]/);
+      assert.match(stderr, /\[setup-kept\][^]*disable --now ctdb.*\[leave-ctdb\]/);
     });
 
   test('changes nothing if a file is edited while it asks, and lists its steps once', async () => {
