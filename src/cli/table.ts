@@ -213,8 +213,8 @@ export const COMMANDS = {
     description: `Shows its steps and asks for confirmation. Stops the etcd member and moves its data aside. Takes back
       the units, drop-ins, keys and lines of CTDB's files that join wrote and nobody has changed since. Keeps a file that
       other nodes may use, such as a link into the cluster file system.
-      Refuses while CTDB runs on this node with this lock, and warns if the remaining members have no quorum. It does
-      not remove the member from etcd: retire the node with init for that. It is safe to repeat.`,
+      Refuses while CTDB starts on this node or runs with this lock, and warns if the remaining members have no quorum.
+      It does not remove the member from etcd: retire the node with init for that. It is safe to repeat.`,
     failure: 'Cannot leave',
     options: {
       'dry-run': { help: 'print the steps, and change nothing' },

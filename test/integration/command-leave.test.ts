@@ -50,7 +50,10 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     assert.deepEqual([early.status, stepsOf(early)], [0, stepsOf(dry)]);
     assert.match(early.stderr, /\[leave-running\]/);
     assert.match(dry.stderr, /\[leave-quorum\]/);
-    assert.equal((await node.try(LEAVE)).status, 1);
+    // The unit is under way, but there is no ctdbd yet.
+    const starting = await node.try(`touch /run/ctdb.pid; ${LEAVE} --force`);
+    assert.match(starting.stderr, /\[leave-running\]/);
+    assert.equal((await node.try(`rm /run/ctdb.pid; ${LEAVE}`)).status, 1);
     assert.equal((await node.try(`echo n | script -qec '${LEAVE}' /dev/null`)).status, 1);
     assert.equal(await node.files(), joined);
 

@@ -74,6 +74,15 @@ describe('the first share on GlusterFS', () => {
     }
   });
 
+  test('leave refuses while CTDB waits for its storage, and so cannot let it start without a lock', async () => {
+    const [node] = nodes;
+    await node.run(`systemctl stop /srv/files; sed -i s/glusterfs/unknown/ /etc/fstab
+      systemctl daemon-reload; systemctl start --no-block ctdb`);
+    await node.until('[ $(systemctl show ctdb -P SubState) = start-pre ]');
+    assert.match((await node.try('ctdb_etcd_lock leave --force')).output, /\[leave-running\]/);
+    await node.run('grep "cluster lock = !" /etc/ctdb/ctdb.conf; systemctl is-active ctdb-etcd');
+  });
+
   test("with the guide's earlier drop-in, a mount that fails at boot keeps CTDB away, and check says so", async () => {
     const [node] = nodes;
     // Not by a cold start, in which systemd now and then takes the failed mount for a success.

@@ -14,7 +14,7 @@ import { type Journal, laterBackupsOf, saveJournal } from '../../setup/journal.t
 import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
 import { findJournal } from '../../setup/old-journal.ts';
 import { Plan } from '../../setup/plan.ts';
-import { requireRootAndSystemd } from '../../setup/systemd.ts';
+import { readUnit, requireRootAndSystemd } from '../../setup/systemd.ts';
 import { planOldHandoverUnit, planTakingBack } from '../../setup/whole-files.ts';
 import { confirm } from '../confirm.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
@@ -54,14 +54,18 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   return 0;
 }
 
-/** The refusal, if CTDB may be running with this lock. */
+/** The refusal, if CTDB may be running with this lock, or would start without it. */
 async function findRunningCtdb(
   { clusterId, files }: Journal,
   run: RunCommand,
 ): Promise<SetupError | undefined> {
   const running = await readRunningLock(run);
-  if (running === 'down') return undefined;
   const remedy = 'stop it on this node before you leave; to go back to another lock, stop it on all nodes';
+  // There is no ctdbd while the unit waits for the storage, or for its restart.
+  if (running === 'down')
+    return (await readUnit(run, 'ctdb')).isRunning
+      ? new SetupError('leave-running', 'systemd is starting or stopping CTDB', remedy)
+      : undefined;
   if (running.lock === undefined) return new SetupError('leave-running', running.doubt, remedy);
   const parsed = parseLockString(running.lock);
   if (parsed.kind !== 'helper') return undefined;
