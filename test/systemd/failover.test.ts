@@ -11,7 +11,6 @@ import { LEADER_TIMEOUT } from '../ctdb/support/log.ts';
 import { median, range } from '../ctdb/support/pauses-table.ts';
 import { built, DEB } from '../package/built.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
-import { waitFor } from '../support/wait.ts';
 import { firstLoggedAtMs, Machine, WAIT_MS } from './machine.ts';
 
 const TRIALS = Number(process.env.TRIALS ?? 1);
@@ -48,12 +47,8 @@ describe('failover under systemd', () => {
   const onAll = (script) => Promise.all(nodes.map((node) => node.run(script)));
   const killed = {};
 
-  const untilServed = () =>
-    waitFor(
-      'all clients write',
-      () => clients.saw(Date.now() - 1_500, Date.now()).every(({ pauseS }) => pauseS < 1),
-      { withinMs: WAIT_MS, everyMs: 250 },
-    );
+  const untilServed = async () =>
+    assert.ok(await clients.writeInStep(Date.now() + WAIT_MS), 'a client still waits');
 
   async function untilHealthy() {
     for (const node of nodes) await node.until('ctdb -T 5 nodestatus all; ctdb -T 5 status | grep NORMAL');
