@@ -139,12 +139,19 @@ for (const release of CTDB_RELEASES) {
         .processes()
         .filter(({ command, title }) => title === 'ctdb_etcd_lock' && command.includes('check --plugin'))
         .map(({ pid }) => pid);
-    const checkOf = () => checks()[0];
+    // One that has printed its result is not missed by the script, so it goes on.
+    const stopCheck = () => {
+      const [pid, child] = checks();
+      if (pid === undefined || child !== undefined) return undefined;
+      sendSignal(pid, 'SIGSTOP');
+      if (statSync(join(state, 'running'), { throwIfNoEntry: false })?.size === 0) return pid;
+      sendSignal(pid, 'SIGCONT');
+      return undefined;
+    };
     // A member that does not answer makes each check last for seconds, so that one can be stopped before its end.
     member.freeze();
     await next();
-    const hung = await waitFor('a check runs', checkOf, { withinMs: 60_000, everyMs: 20 });
-    sendSignal(hung, 'SIGSTOP');
+    const hung = await waitFor('a check is stopped', stopCheck, { withinMs: 60_000, everyMs: 20 });
     member.thaw();
     await node.log.awaitLine(/^46\.etcdlock: CTDB LOCK UNKNOWN - .*\/proc\/\d+\/stack/, from, {
       withinMs: 120_000,
@@ -158,7 +165,7 @@ for (const release of CTDB_RELEASES) {
 
     // Nothing of all this disturbed the lock.
     await node.ctdb('event', 'script', 'disable', 'legacy', '46.etcdlock');
-    await waitFor('no check runs', () => checkOf() === undefined, { withinMs: 30_000 });
+    await waitFor('no check runs', () => checks().length === 0, { withinMs: 30_000 });
     assert.equal(await ctdb.allOk(), leader);
     await judge.assertTidy(leader);
     judge.assertNoComplaint();
