@@ -124,8 +124,12 @@ stage('the fence and the administrator', {}, (scene) => {
     const { other, network } = trial;
     const fault = async () => {
       await network.cut(other, 'nodes');
-      // The tool fails until the node has a neighbor again.
-      const unban = async () => (await other.run('ctdb', ['unban'])).status === 0;
+      // The tool asks a neighbor whether this node is banned (samba, ctdb/tools/ctdb.c, get_nodemap). So it fails until there
+      // is one again, and then succeeds without effect until that has heard of the ban.
+      const unban = async () => {
+        await other.run('ctdb', ['unban']);
+        return trial.judge.lines(/^Unbanning this node/, [other]).length > 0;
+      };
       trial.defer(() => waitFor('the ban is lifted', unban, { withinMs: 60_000, everyMs: 500 }));
       // The ban takes effect at once. The tool then waits for a leader.
       await other.run('ctdb', ['-T', '1', 'ban', '600']);
