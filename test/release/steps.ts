@@ -121,6 +121,8 @@ export function stepsOf(paths) {
     {
       // Six helpers start at once, and have to answer within one round of CTDB.
       'killed-in-recovery': { lane: 'alone' },
+      // One scene keeps all processors busy. That starves the etcd of any other cluster, whose fences then rightly stop it.
+      'fence-needless': { lane: 'alone' },
       'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
       gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
     },
