@@ -217,9 +217,13 @@ void describe('the fence', { concurrency: 4 }, () => {
     const sessions = new Sessions(ctdbd.process.pid, assert.fail);
     sessions.suspend();
     try {
-      process.kill(smbd.listener, 'SIGUSR1');
       const isNew = (pid) => !Object.values(smbd).includes(pid);
-      const later = await ctdbd.until('a client connects', () => childrenOf(smbd.listener).find(isNew));
+      const later = await ctdbd.until('a client connects', () => {
+        const session = childrenOf(smbd.listener).find(isNew);
+        // Repeated, because bash puts off the trap of a signal that arrives just before its `read` blocks.
+        if (session === undefined) process.kill(smbd.listener, 'SIGUSR1');
+        return session;
+      });
       sessions.suspend();
       await ctdbd.until('its session is suspended', () => processState(later) === 'T');
     } finally {
