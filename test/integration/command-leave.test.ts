@@ -53,7 +53,11 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     // The unit is under way, but there is no ctdbd yet.
     const starting = await node.try(`touch /run/ctdb.pid; ${LEAVE} --force`);
     assert.match(starting.stderr, /\[leave-running\]/);
-    assert.equal((await node.try(`rm /run/ctdb.pid; ${LEAVE}`)).status, 1);
+    // Its start waits for another unit, so it is still inactive.
+    const queued = await node.try(`rm /run/ctdb.pid; echo '[ "$3" != ctdb ] || echo Job=69' >/run/hook
+      ${LEAVE} --force`);
+    assert.match(queued.stderr, /\[leave-running\]/);
+    assert.equal((await node.try(`sed -i s/69// /run/hook; ${LEAVE}`)).status, 1);
     assert.equal((await node.try(`echo n | script -qec '${LEAVE}' /dev/null`)).status, 1);
     assert.equal(await node.files(), joined);
 

@@ -83,6 +83,17 @@ describe('the first share on GlusterFS', () => {
     await node.run('grep "cluster lock = !" /etc/ctdb/ctdb.conf; systemctl is-active ctdb-etcd');
   });
 
+  test('leave also refuses while the mount hangs, until the waiting start of CTDB is stopped', async () => {
+    const [node] = nodes;
+    await node.run(`systemctl stop ctdb ctdb-storage.target; systemctl reset-failed
+      systemd-run --no-block -p Type=oneshot -p Before=srv-files.mount sleep infinity
+      systemctl start --no-block ctdb`);
+    assert.equal(await node.run('systemctl show ctdb -P ActiveState'), 'inactive\n');
+    assert.match((await node.try('ctdb_etcd_lock leave --force')).output, /\[leave-running\]/);
+    const stopped = await node.run('systemctl stop ctdb; ctdb_etcd_lock leave --dry-run 2>&1');
+    assert.doesNotMatch(stopped, /\[leave-running\]/);
+  });
+
   test("with the guide's earlier drop-in, a mount that fails at boot keeps CTDB away, and check says so", async () => {
     const [node] = nodes;
     // Not by a cold start, in which systemd now and then takes the failed mount for a success.

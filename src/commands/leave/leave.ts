@@ -12,6 +12,7 @@ import { readRunningLock } from '../../setup/ask-ctdb.ts';
 import { removeFile } from '../../setup/files.ts';
 import { type Journal, laterBackupsOf, saveJournal } from '../../setup/journal.ts';
 import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
+import { mustRun } from '../../setup/must-run.ts';
 import { findJournal } from '../../setup/old-journal.ts';
 import { Plan } from '../../setup/plan.ts';
 import { readUnit, requireRootAndSystemd } from '../../setup/systemd.ts';
@@ -60,12 +61,16 @@ async function findRunningCtdb(
   run: RunCommand,
 ): Promise<SetupError | undefined> {
   const running = await readRunningLock(run);
-  const remedy = 'stop it on this node before you leave; to go back to another lock, stop it on all nodes';
-  // There is no ctdbd while the unit waits for the storage, or for its restart.
-  if (running === 'down')
-    return (await readUnit(run, 'ctdb')).isRunning
-      ? new SetupError('leave-running', 'systemd is starting or stopping CTDB', remedy)
-      : undefined;
+  const beforeLeaving = 'on this node before you leave; to go back to another lock, stop it on all nodes';
+  if (running === 'down') {
+    // There is no ctdbd while the unit waits for the storage, or for its restart. Behind another unit, such as a mount that
+    // hangs, it is even inactive, and has only a job. That is read first, because it can become a running unit meanwhile.
+    const job = await mustRun(run, 'systemctl', 'show', '--property=Job', 'ctdb');
+    if (!/^Job=[1-9]/m.test(job) && !(await readUnit(run, 'ctdb')).isRunning) return undefined;
+    const message = 'systemd is starting or stopping CTDB';
+    return new SetupError('leave-running', message, `run systemctl stop ctdb ${beforeLeaving}`);
+  }
+  const remedy = `stop it ${beforeLeaving}`;
   if (running.lock === undefined) return new SetupError('leave-running', running.doubt, remedy);
   const parsed = parseLockString(running.lock);
   if (parsed.kind !== 'helper') return undefined;
