@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { lstatSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, lstatSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
@@ -12,18 +12,30 @@ import { CHECKOUT, HELPER } from '../root.ts';
 
 const DEB = /^ctdb-etcd-lock_.*_arm64\.deb$/;
 const RPM = /^ctdb-etcd-lock-\d.*\.aarch64\.rpm$/;
-const QEMU = '/usr/bin/qemu-aarch64-static';
+/** Not the static qemu of the build, into which libfaketime cannot be loaded. */
+const QEMU = '/usr/bin/qemu-aarch64';
 /** Debian's libraries for arm64, of bookworm. */
 const LIBRARIES = '/usr/aarch64-linux-gnu';
 // Emulation makes everything slow, and none of it is a measurement.
-const LIMIT_MS = 60_000;
-/** The helper's own limit of 4 s does not know of the emulation, and on a busy machine a try can miss it. */
-const TRIES = 10;
+const LIMIT_MS = 120_000;
+/** The helper has 4 s for its answer, and the emulated start alone takes more than 2. So its clocks run this much slower. */
+const SLOWER = 25;
+/** etcd's clock does not: the lease has to outlast the test without a renewal. */
+const TTL_S = 300;
+/** The helper would take the lead of /proc/uptime over its clock for a suspend. It ignores that file under a mount. */
+const WITHOUT_UPTIME = [
+  ...['unshare', '--mount', 'sh', '-ec'],
+  // libfaketime leaves files in /dev/shm.
+  'mount --bind /dev/null /proc/uptime; mount -t tmpfs tmpfs /dev/shm; exec "$@"',
+  'sh',
+];
 
 let directory = '';
 let helper = '';
 
 before(async () => {
+  const install = '. "$0/test/env.sh"; . "$0/test/setup/apt.sh"; install_debian_packages faketime qemu-user';
+  await runChecked('bash', ['-ec', install, CHECKOUT], { limitMs: 400_000 });
   directory = await temporaryDirectory('arm64');
   await runChecked('dpkg-deb', ['--extract', built(DEB), directory]);
   helper = join(directory, HELPER);
@@ -33,14 +45,16 @@ after(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** Starts helpers until one answers `wanted`. */
+/** Starts one helper, which has to answer `wanted`. */
 async function helperThatAnswers(wanted, bench) {
-  for (let tried = 1; ; tried += 1) {
-    const started = await bench.run({ program: QEMU, args: ['-L', LIBRARIES, helper] });
-    const answer = await started.answer(LIMIT_MS);
-    if (answer === wanted) return started;
-    assert.ok(answer === '3' && tried < TRIES, `${answer}, try ${tried}: ${started.stderr}`);
-  }
+  const started = await bench.run({
+    program: QEMU,
+    // The library is for qemu's machine, so it is kept from the emulated program.
+    args: ['-U', 'LD_PRELOAD', '-L', LIBRARIES, helper],
+    env: { LD_PRELOAD: globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')[0], FAKETIME: `+0 x${1 / SLOWER}` },
+  });
+  assert.equal(await started.answer(LIMIT_MS), wanted, started.stderr);
+  return started;
 }
 
 describe('the packages for arm64', () => {
@@ -81,7 +95,7 @@ describe('the binary for arm64', () => {
 
   test('takes the lock, is refused while it is held, and lets go', async () => {
     await using cluster = await EtcdCluster.start();
-    await using bench = await LockBench.make(cluster);
+    await using bench = await LockBench.make(cluster, { lock_ttl: TTL_S }, WITHOUT_UPTIME);
     const holder = await helperThatAnswers('0', bench);
     await helperThatAnswers('1', bench);
     assert.equal((await cluster.keys(bench.directory)).length, 1);
