@@ -34,8 +34,6 @@ let directory = '';
 let helper = '';
 
 before(async () => {
-  const install = '. "$0/test/env.sh"; . "$0/test/setup/apt.sh"; install_debian_packages faketime qemu-user';
-  await runChecked('bash', ['-ec', install, CHECKOUT], { limitMs: 400_000 });
   directory = await temporaryDirectory('arm64');
   await runChecked('dpkg-deb', ['--extract', built(DEB), directory]);
   helper = join(directory, HELPER);
