@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { DONE, WOULD, makeSandbox } from '../support/join-sandbox.ts';
-import { PREVIOUS, RELEASE_1_2, RELEASE_1_3, RELEASE_1_4, RELEASE_1_5 } from '../support/previous-release.ts';
+import {
+  PREVIOUS,
+  RELEASE_1_2,
+  RELEASE_1_3,
+  RELEASE_1_4,
+  RELEASE_1_5,
+  RELEASE_1_6,
+} from '../support/previous-release.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 const LEAVE = 'ctdb_etcd_lock leave';
@@ -124,6 +131,7 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     [RELEASE_1_3, 'a site', SITE, WITHOUT_MEMBER, false],
     [RELEASE_1_4, 'a site', SITE, WITHOUT_MEMBER, false],
     [RELEASE_1_5, 'a site', SITE, WITHOUT_MEMBER, false],
+    [RELEASE_1_6, 'a site', SITE, WITHOUT_MEMBER, false],
     [PREVIOUS, 'a site', SITE, WITHOUT_MEMBER, false],
   ])
     test(`undoes the join of release ${release.version} on ${what}`, { skip: release.lacking }, async () => {

@@ -62,6 +62,9 @@ export const RELEASE_1_4 = new Release('1.4.0', '43fa6b1f92a429262770f6b2fd162af
 /** The last release whose fence does not tell its guard the process groups of smbd. */
 export const RELEASE_1_5 = new Release('1.5.0', '818db5f17e7c4efda3f307003a5dc5b043e0a8da');
 
+/** The last release whose members refuse a peer that sends from a public IPv4 address. */
+export const RELEASE_1_6 = new Release('1.6.0', '33c4314d72947f79b26b43ff8eadb52825ba1f01');
+
 /** The releases that this one has to share a lock with, oldest first. */
 export const RELEASES = [
   new Release('1.1.0', 'b9708192793047c67bdba1890585b347d020d059'),
@@ -69,7 +72,8 @@ export const RELEASES = [
   RELEASE_1_3,
   RELEASE_1_4,
   RELEASE_1_5,
-  new Release('1.6.0', '33c4314d72947f79b26b43ff8eadb52825ba1f01'),
+  RELEASE_1_6,
+  new Release('1.7.0', 'd97b64972883c74634c2e9ac97cee9f6fa72432b'),
 ];
 
 /** The latest of them. */
