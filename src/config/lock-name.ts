@@ -47,8 +47,10 @@ export async function nameInSmbConf(run: RunCommand): Promise<string> {
   const name = read(printed);
   if (name === undefined) {
     const what =
-      printed === '' ? 'testparm is missing, or printed nothing' : `testparm printed ${quote(printed)}`;
-    throw nameless('name-missing', `${what}, want ${want}`);
+      printed === ''
+        ? 'testparm is missing, or printed nothing'
+        : `testparm printed ${quote(printed)}, want ${want}`;
+    throw nameless('name-missing', what);
   }
   if (setting !== undefined && !setting.includes('%')) return name;
   const origin = setting === undefined ? 'sets no netbios name' : `sets netbios name to ${quote(setting)}`;

@@ -5,7 +5,7 @@ import type { Config } from '../config/config.ts';
 export const CHECK = 'run ctdb_etcd_lock check for details';
 // Remedies that several rows share.
 const HOSTS = 'check that etcd runs there and that hosts and port are right';
-const NOT_ETCD = 'check that hosts and port lead to etcd 3.3 or newer';
+const NOT_ETCD = 'check that hosts and port lead to etcd 3.4 or newer';
 const NETWORK = 'check the network, the firewalls and hosts';
 const DNS = 'check the name servers in /etc/resolv.conf, or put the host into /etc/hosts';
 const LOGIN = 'set username and password_file, or use a client certificate whose CN is an etcd user';

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { SetupError } from '../../../src/base/errors.ts';
 import { NO_IDENTITY } from '../../support/config-text.ts';
+import { KEYS } from '../../../src/config/keys.ts';
 import { findLockName } from '../../../src/config/lock-name.ts';
 import { makeRunCommand } from '../../../src/process/run-command.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
@@ -45,6 +46,14 @@ for (const [printed, setting, result] of [
 ])
   test(`${printed || 'nothing'} from testparm, with ${setting ?? 'no name'} in smb.conf, is ${result}`, async () =>
     assert.equal(await nameWith(printed, setting), result));
+
+test('the rule for a name is stated only if testparm has printed one', async () => {
+  for (const stdout of ['', 'A B']) {
+    const run = () => Promise.resolve({ kind: 'exited', code: 0, stdout, stderr: '' });
+    const { message } = await findLockName(UNNAMED, run).catch((error) => error);
+    assert.equal(message.includes(KEYS.netbios_name.want), stdout !== '', message);
+  }
+});
 
 test('without an answer in time there is no name', async () => {
   const run = () => Promise.resolve({ kind: 'timeout' });

@@ -8,7 +8,7 @@ export function* checkVersions({ probes = [] }: Facts): Findings {
     yield note('version-mixed', `members run ${versions.join(' and ')}: an upgrade is under way`);
   for (const version of versions) {
     if (!isAtLeast(version, '3.3.0'))
-      yield problem('version-old', `etcd ${version} is too old for the lock`, 'use etcd 3.3 or newer');
+      yield problem('version-old', `etcd ${version} is too old for the lock`, 'use etcd 3.4 or newer');
     else if (isKnownLine(version)) yield* knownBugs(version);
     else yield note('version-unknown', `the bugs of etcd ${version} are unknown to this program`);
   }
