@@ -142,6 +142,17 @@ const ROWS = [
     /journalctl/,
   ],
   [
+    'systemd prepares yet another restart of the member',
+    [down(0), service({ subState: 'start-pre', restarts: 5, startedAgoMs: 1e6 })],
+    'joined-member members-few',
+    /journalctl/,
+  ],
+  [
+    'systemd prepares the first start',
+    [down(0), service({ subState: 'start-pre' })],
+    'net-refused members-few',
+  ],
+  [
     'the member was restarted long ago',
     [down(0), service({ restarts: 5, startedAgoMs: 1e6 })],
     'net-refused members-few',
