@@ -1,5 +1,5 @@
 import { constants, existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
-import { access, link, realpath } from 'node:fs/promises';
+import { access, link, realpath, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunCommand } from '../base/command.ts';
@@ -22,6 +22,8 @@ export interface FileOptions {
   /** Only root and the user `reader` may read the file. Other files keep their owner, mode and ACL. */
   readonly isSecret?: boolean;
   readonly reader?: string;
+  /** The reader runs, and has the group with which it was started, also after groupmod(8). So the file keeps its group. */
+  readonly isInUse?: boolean;
   /** The step lists the lines that go and come, as this function shows them. */
   readonly show?: (line: string) => string;
   readonly hasBackup?: boolean;
@@ -173,7 +175,7 @@ export class Plan {
   async addFile(
     name: string,
     content: string | Buffer,
-    { isSecret = false, reader, show, hasBackup = true }: FileOptions = {},
+    { isSecret = false, reader, isInUse = false, show, hasBackup = true }: FileOptions = {},
   ): Promise<boolean> {
     const before = await this.read(name);
     if (before?.equals(Buffer.from(content)) === true) return false;
@@ -200,7 +202,8 @@ export class Plan {
         await link(path, backup).catch(() => writeAtomically(backup, before, likeOld));
       if (before !== undefined && !isSecret) return writeAtomically(path, content, likeOld);
       // The user may be one that an earlier step creates.
-      const gid = reader === undefined ? 0 : Number(await mustRun(this.#run, 'id', '-g', reader));
+      let gid = reader === undefined ? 0 : Number(await mustRun(this.#run, 'id', '-g', reader));
+      if (isInUse && before !== undefined) gid = (await stat(path)).gid;
       const mode = isSecret ? (reader === undefined ? 0o600 : 0o640) : 0o644;
       return writeAtomically(path, content, { mode, owner: { uid: 0, gid } });
     };

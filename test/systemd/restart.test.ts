@@ -95,6 +95,34 @@ describe('a cluster that is well', () => {
     for (const node of site.nodes) assert.deepEqual(await complaints(node), []);
   });
 
+  test('keeps a member whose group gets another number, through a renewal and a restart', async () => {
+    await fs3.run('groupmod -g 777 ctdb-etcd');
+    await site.init('ctdb_etcd_lock init --out files');
+    assert.match(await site.runOn(fs3, 'ctdb_etcd_lock join fs3.bundle'), /update \S+member\.pem/);
+    await fs3.until(ALL_SERVE);
+    await fs3.run('systemctl restart ctdb-etcd');
+    assert.equal(await fs3.run("stat -c '%u:%g %a' /etc/ctdb-etcd/member.pem"), '0:777 640\n');
+    await fs3.until(ALL_SERVE);
+  });
+
+  test('is told of a member that keeps exiting, also while systemd prepares its next start', async (t) => {
+    const dropIns = '/run/systemd/system/ctdb-etcd.service.d';
+    t.after(async () => {
+      await fs3.run(
+        `rm -r ${dropIns} /etc/ctdb-etcd/local.env; systemctl daemon-reload; systemctl restart ctdb-etcd`,
+      );
+      await fs3.until(ALL_SERVE);
+    });
+    // That phase takes a moment. Here it lasts while the file exists.
+    await fs3.run(`mkdir -p ${dropIns}; cd ${dropIns}
+      printf '[Service]\\nExecStartPre=sh -c "while [ -e ${dropIns}/hold ]; do sleep 1; done"\\n' >hold.conf
+      echo ETCD_HEARTBEAT_INTERVAL=soon >/etc/ctdb-etcd/local.env; systemctl daemon-reload; systemctl restart ctdb-etcd`);
+    await fs3.until(`[ $(systemctl show -P NRestarts ctdb-etcd) -ge 2 ]; touch ${dropIns}/hold`);
+    await fs3.until('[ $(systemctl show -P SubState ctdb-etcd) = start-pre ]');
+    const own = (await complaints(fs3)).find(({ endpoint }) => endpoint === `${fs3.address}:2379`);
+    assert.equal(own.id, 'joined-member');
+  });
+
   test('restarts a raft leader that waits on a connection from a removed address, long before 90 s', async (t) => {
     const statuses = JSON.parse(await fs1.run(`${ETCDCTL} endpoint status -w json`));
     const leader = site.nodes[statuses.findIndex(({ Status }) => Status.leader === Status.header.member_id)];

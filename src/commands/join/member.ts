@@ -78,7 +78,8 @@ export async function planMember(
       SERVICE,
     );
   // etcd reads this file for each connection, so a renewal needs no restart.
-  await planWholeFile(plan, journal, FILES.member, bundle.member, { isSecret: true, reader: SERVICE });
+  const access = { isSecret: true, reader: SERVICE, isInUse: unit.isActive };
+  await planWholeFile(plan, journal, FILES.member, bundle.member, access);
   const changes = [
     await planWholeFile(plan, journal, FILES.settings, settingsText(bundle, program)),
     await planWholeFile(plan, journal, FILES.unit, unitText(program)),
