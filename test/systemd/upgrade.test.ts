@@ -8,7 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { FENCED, GIVEN_UP } from '../ctdb/support/log.ts';
 import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
-import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_3, RELEASE_1_6 } from '../support/previous-release.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 import { firstLoggedAtMs } from './machine.ts';
 import {
@@ -58,9 +58,10 @@ async function checksumOfProgramIn(deb) {
 // So that a mount below a machine's root appears in the running machine.
 before(() => runChecked('mount', ['--make-shared', '/run']));
 
-for (const [release, debian, downgrade, network] of [
-  [PREVIOUS, 'bookworm', UPGRADE, sendFromPublicAddresses],
-  [RELEASE_1_3, 'trixie', DOWNGRADE_1_3],
+for (const [release, debian, beforeDowngrade, downgrade, network] of [
+  [PREVIOUS, 'bookworm', undefined, UPGRADE, sendFromPublicAddresses],
+  [RELEASE_1_6, 'bookworm', BEFORE_DOWNGRADE, UPGRADE, sendFromPublicAddresses],
+  [RELEASE_1_3, 'trixie', BEFORE_DOWNGRADE, DOWNGRADE_1_3],
 ])
   describe(`a cluster of release ${release.version}`, { skip: release.lacking }, () => {
     let site, writer, oldDeb, oldUnits;
@@ -145,7 +146,7 @@ for (const [release, debian, downgrade, network] of [
 
     test('is downgraded, with bundles of this release, and has its old units again', async (t) => {
       await site.node('fs3').run('ctdb_etcd_lock init --out cluster-keys');
-      for (const node of site.nodes) await node.run(BEFORE_DOWNGRADE);
+      if (beforeDowngrade !== undefined) for (const node of site.nodes) await node.run(beforeDowngrade);
       await install(t, oldDeb, downgrade, site.node('fs3'));
       assert.equal(await site.nodes[0].run(UNITS), oldUnits);
     });
