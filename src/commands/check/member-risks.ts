@@ -8,6 +8,8 @@ import { outputOf } from '../../ctdb/tool/run.ts';
 import type { MemberRisk } from '../../inspect/joined.ts';
 import { FILES } from '../../setup/layout.ts';
 import { findDataPlace } from '../../setup/member-data.ts';
+import { readIfPresent } from '../../setup/plan.ts';
+import { findConflict } from '../../setup/settings-conflict.ts';
 
 const TIMEOUT_MS = 3_000;
 // etcd reserves each file of its log as a whole, with 64 MB, and exits if it cannot. The rest is time to make room.
@@ -22,7 +24,7 @@ export async function findRisks(
   program: string | undefined,
   standard: string,
 ): Promise<MemberRisk[]> {
-  const risks = await Promise.all([programRisk(run, program), diskRisk(run, standard)]);
+  const risks = await Promise.all([programRisk(run, program), diskRisk(run, standard), settingsRisk()]);
   return risks.filter((risk) => risk !== undefined);
 }
 
@@ -44,6 +46,15 @@ async function programRisk(run: RunCommand, program: string | undefined): Promis
         ? 'install etcd again, or name its new place with join --etcd'
         : 'see to that file and its disk',
   };
+}
+
+/** With any release of etcd: the one that is installed can be later than the one that runs. */
+async function settingsRisk(): Promise<MemberRisk | undefined> {
+  const found = await findConflict((await readIfPresent(FILES.settings))?.toString() ?? '').catch(
+    asDiagnostic,
+  );
+  // `diskRisk` reports a local.env that cannot be read.
+  return found?.id === 'join-settings' ? { message: found.message, remedy: found.remedy } : undefined;
 }
 
 /** Data and log are on one disk as a rule, so one message is enough. */

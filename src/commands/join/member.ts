@@ -11,6 +11,7 @@ import { checkDataPlace, discardText, findWayBack, hasBeenMember, hasLog } from 
 import { bootstrapText, closedBootstrapText, settingsText, unitText } from '../../setup/member-files.ts';
 import { mustRun } from '../../setup/must-run.ts';
 import type { Plan } from '../../setup/plan.ts';
+import { findConflict } from '../../setup/settings-conflict.ts';
 import { readUnit } from '../../setup/systemd.ts';
 import { noteWholeFile, planWholeFile } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
@@ -41,6 +42,9 @@ export async function planMember(
   }
   const { run } = context;
   const program = await findEtcd(options.etcd, run);
+  const conflict = await findConflict(settingsText(bundle, program));
+  if (conflict !== undefined && program.minor === 6) throw conflict;
+  if (conflict !== undefined) plan.warnings.push(conflict);
   await mustRun(run, 'setpriv', '--version'); // the unit needs it
   const unit = await readUnit(run, SERVICE);
   if (unit.isMasked)
