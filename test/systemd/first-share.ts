@@ -78,6 +78,7 @@ export class FirstShare {
     const workplace = nodes[1];
     await follow(workplace, 'share-join');
     await workplace.run('rm -r cluster-keys');
+    await follow(workplace, 'share-directory');
     await follow(workplace, 'share-samba');
     await follow(workplace, 'share-start');
     await follow(workplace, 'share-user', [PASSWORD, PASSWORD]);

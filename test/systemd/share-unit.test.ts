@@ -1,16 +1,24 @@
-// The units of step 1 in docs/first-share.md, on one node whose storage comes and goes.
+// The blocks of docs/first-share.md and docs/storage.md that deal with mounts, on one node whose storage comes and goes.
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';
 import { firstLoggedAtMs, Machine } from './machine.ts';
 
 // A type of file system that can be mounted only while /storage-is-up exists. With /storage-leaves-mount it fails
 // as GlusterFS does now and then: a FUSE mount without a daemon is still there when the command exits.
+// /storage-hangs holds it up.
 const MOUNT_HELPER = `#!/bin/sh
+while [ -e /storage-hangs ]; do sleep 0.2; done
 [ -e /storage-is-up ] && exec mount -i -t tmpfs none $2
 [ -e /storage-leaves-mount ] && mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 none $2 3<>/dev/fuse
 exit 1`;
 const MOUNT_FAILED = /^Failed to mount/;
+const TWO_PATHS = "/srv/files '/srv/more files'";
+const WATCH = '/etc/ctdb/events/legacy/40.mounts.script';
+
+const blockFor = (name, paths) => pageBlock(`sh ${name}`).replaceAll('/srv/files', paths);
 
 for (const [title, release] of [
   ['Debian 12', 'bookworm'],
@@ -26,7 +34,7 @@ for (const [title, release] of [
     });
     after(() => node.destroy());
 
-    const followPage = (path) => node.run(pageBlock('sh share-unit').replaceAll('/srv/files', path));
+    const followPage = (paths) => node.run(blockFor('share-unit', paths));
     const untilRunning = () =>
       node.until('systemctl is-active ctdb; ctdb runstate first_recovery startup running');
 
@@ -36,6 +44,21 @@ for (const [title, release] of [
         echo 'none ${mountPoint} storage _netdev 0 0' >/etc/fstab`);
       await node.run(`mount ${mountPoint}; mkdir -p ${path}`);
       await followPage(path);
+    }
+
+    /** The second of `TWO_PATHS` can always be mounted. */
+    async function setUpTwo() {
+      await setUp('/srv/files');
+      await node.run(String.raw`echo 'none /srv/more\040files tmpfs noauto 0 0' >>/etc/fstab
+        mkdir -p '/srv/more files'; mount '/srv/more files'`);
+    }
+
+    /** Pastes a block into an interactive shell, which has to survive it. Resolves to the standard output. */
+    async function paste(name, paths) {
+      writeFileSync(join(node.root, 'root/pasted'), `${blockFor(name, paths)}false\necho alive in $PWD\n`);
+      const lines = (await node.run('bash --norc -i <pasted 2>/dev/null')).trim().split('\n');
+      assert.equal(lines.pop(), 'alive in /root');
+      return lines.join('\n');
     }
 
     /** The mount fails again and again, and there is no ctdbd. */
@@ -67,18 +90,54 @@ for (const [title, release] of [
         await node.run(`findmnt --types tmpfs ${mountPoint}`);
       });
 
-    test('with a plain directory, CTDB starts', async () => {
-      await node.run('systemctl stop ctdb; mkdir /srv/plain');
-      await followPage('/srv/plain');
-      await node.run('systemctl start ctdb');
+    test('with two mounts, of which the first fails at boot, CTDB waits for it, and stops with either', async () => {
+      await setUpTwo();
+      assert.deepEqual((await paste('share-unit', TWO_PATHS)).match(/\/.*/g), [
+        '/srv/files',
+        '/srv/more files',
+      ]);
+      await node.run('rm /storage-is-up');
+      await node.shutDown();
+      const bootMs = Date.now();
+      await node.boot();
+      await node.until("mountpoint '/srv/more files'");
+      await assertWaits(bootMs);
+      await node.run('touch /storage-is-up');
       await untilRunning();
+      for (const mount of ['/srv/files', '/srv/more files']) {
+        await node.run(`systemctl start ctdb; mountpoint '${mount}'`);
+        // CTDB 4.17 can abort if it is stopped during its set-up.
+        await untilRunning();
+        await node.run(`systemctl stop '${mount}'`);
+        assert.equal(await node.run('systemctl show ctdb -P ActiveState'), 'inactive\n');
+      }
+    });
+
+    test('with two mounts, of which the last hangs, CTDB waits for it', async (t) => {
+      t.after(() => node.run('rm -f /storage-hangs'));
+      await setUpTwo();
+      await followPage("'/srv/more files' /srv/files");
+      await node.run(`systemctl stop ${TWO_PATHS}; touch /storage-hangs; systemctl start --no-block ctdb`);
+      await node.until("mountpoint '/srv/more files'; pgrep -x mount.storage");
+      assert.match(await node.run('systemctl list-jobs ctdb.service'), /start +waiting/);
+      await node.run('rm /storage-hangs');
+      await untilRunning();
+    });
+
+    test('with a plain directory, or with / for a share without a mount, CTDB starts', async () => {
+      for (const path of ['/srv/plain', '/']) {
+        await node.run(`systemctl stop ctdb; mkdir -p ${path}`);
+        await followPage(path);
+        await node.run('systemctl start ctdb');
+        await untilRunning();
+      }
     });
 
     test('the block follows a link, and changes nothing for a path that is not there', async () => {
       await setUp('/srv/files');
       await node.run('ln -s files /srv/link');
       await followPage('/srv/link');
-      await assert.rejects(followPage('/srv/typo'), /typo: No such file/);
+      await assert.rejects(followPage('/srv/typo /srv'), /typo: No such file/);
       assert.match(
         await node.run('systemctl daemon-reload; systemctl show ctdb-storage.target -P Requires'),
         /srv-files\.mount/,
@@ -89,6 +148,7 @@ for (const [title, release] of [
       await setUp('/srv/files');
       await node.run(`systemctl stop ctdb-storage.target; rm /etc/systemd/system/ctdb.service.d/site.conf
         systemctl daemon-reload; systemctl start ctdb`);
+      await untilRunning();
       const pid = await node.run('systemctl show ctdb -P MainPID');
       await followPage('/srv/files');
       assert.equal(await node.run('systemctl show ctdb -P MainPID'), pid);
@@ -131,5 +191,44 @@ for (const [title, release] of [
       // Neither is followed by a restart.
       assert.match(await node.run('systemctl show ctdb -P SubState'), /^(dead|failed)$/m);
       await node.run('touch /storage-is-up; systemctl start ctdb; mountpoint /srv/files');
+    });
+
+    test("the share's directory is made only on the storage", async () => {
+      await setUp('/srv/files');
+      await paste('share-directory', '/srv/files');
+      await node.run('test -d /srv/files/share; umount /srv/files');
+      await paste('share-directory', '/srv/files');
+      assert.equal(await node.run('ls -A /srv/files'), '');
+    });
+
+    test('the watch covers each mount, also behind a link, and closes only the hidden directories', async (t) => {
+      t.after(() => node.run(`rm -f ${WATCH}`));
+      await setUpTwo();
+      await node.run('ln -s /srv/files near');
+      const state = () => node.run(`stat -c '%U %a' ${TWO_PATHS} /tmp; findmnt`);
+      const earlier = await state();
+      await paste('watch-mounts', '/srv/files');
+      await paste('watch-mounts', "near/ '/srv/more files'");
+      assert.equal(await state(), earlier);
+      for (const mount of ['/srv/files', '/srv/more files']) {
+        assert.equal(await node.run(`cd /; ${WATCH} monitor`), '');
+        assert.equal(await node.run(`umount '${mount}'; stat -c '%U %a' '${mount}'`), 'root 700\n');
+        const { status, output } = await node.try(`${WATCH} monitor`);
+        assert.ok(status === 1 && output.includes(mount), output);
+        await node.run(`${WATCH} releaseip; mount '${mount}'`);
+      }
+    });
+
+    test('the watch refuses a path without storage, and changes nothing', async (t) => {
+      t.after(() => node.run(`rm -f ${WATCH}`));
+      await setUp('/srv/files');
+      await node.run('mkdir /srv/bare /srv/files/below /srv/itself; mount --bind /srv/itself /srv/itself');
+      await paste('watch-mounts', '/srv/files');
+      const paths = ['/', '/srv/bare', '/srv/files/below', '/srv/itself'];
+      const state = () => node.run(`cat ${WATCH}; stat -c '%U %a' ${paths.join(' ')}; findmnt`);
+      const earlier = await state();
+      for (const path of [...paths, '/srv/typo'])
+        assert.equal((await node.try(blockFor('watch-mounts', path))).status, 1, path);
+      assert.equal(await state(), earlier);
     });
   });
