@@ -104,11 +104,15 @@ export function aloneTableOf(results) {
   // A median hides them.
   const [ours, file] = ['ours', 'fcntl'].map((lock) => {
     const trials = trialsOf(results, lock);
-    return `${trials.filter(({ hangs }) => hangs.length > 0).length} of ${trials.length} trials`;
+    return { hung: trials.filter(({ hangs }) => hangs.length > 0).length, all: trials.length };
   });
+  const hung =
+    ours.hung + file.hung === 0
+      ? 'No client hung with either lock.'
+      : `A client hung in ${ours.hung} of ${ours.all} trials, and with a lock file in ${file.hung} of ${file.all}.`;
   return `The longest pause of any client in seconds, in the default profile, and in brackets the same with a lock file:
 
 ${lastingTable(measured, ALONE_COLUMNS)}
 
-A client hung in ${ours}, and with a lock file in ${file}.`;
+${hung}`;
 }
