@@ -27,8 +27,8 @@ async function main() {
   const { fetchForeignRuntime } = await import('./release/foreign.ts');
   const { report, writeChecksums } = await import('./release/checksums.ts');
 
-  fetchForeignRuntime();
   const from = provenance();
+  fetchForeignRuntime();
   const name = `${NAME}-${VERSION}`;
   const stage = join(DIST, 'stage/source');
   const tree = join(stage, name);

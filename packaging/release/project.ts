@@ -1,5 +1,5 @@
 /** What all packages have in common: names, versions, the time that goes into them, and how programs are run. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -67,9 +67,19 @@ function recorded(): Provenance | undefined {
   }
 }
 
+function askGit(...args: readonly string[]): string {
+  const { status, stdout, stderr, error } = spawnSync('git', args, { cwd: ROOT, encoding: 'utf8' });
+  if (error !== undefined) throw new Error(`Cannot run git (${error.message}): run "apt-get install git"`);
+  if (status === 0) return stdout.trim();
+  const [reason = ''] = stderr.split('\n');
+  throw new Error(
+    `git cannot name the commit (${reason}): build in a git clone of your own, or in the tarball of "npm run dist"`,
+  );
+}
+
 function asked(): Provenance {
   return {
-    commit: run('git', ['describe', '--always', '--dirty', '--abbrev=12', '--exclude=*']).trim(),
-    epoch: Number(run('git', ['log', '-1', '--format=%ct']).trim()),
+    commit: askGit('describe', '--always', '--dirty', '--abbrev=12', '--exclude=*'),
+    epoch: Number(askGit('log', '-1', '--format=%ct')),
   };
 }

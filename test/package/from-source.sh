@@ -22,7 +22,7 @@ tarball=$(realpath "$tarball")
 work=$(mktemp -d "${TMPDIR:-/tmp}/ctdb-from-source.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 first=$work/a
-second=$work/another/and/a/longer/place
+second="$work/another/and a/longer/place"
 
 build() {
   local directory=$1 mask=$2

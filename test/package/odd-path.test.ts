@@ -1,6 +1,6 @@
 // Packaging in a checkout whose path means something to a shell or to rpm. A small program stands in for the binary.
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
@@ -54,5 +54,15 @@ test('the spec refuses a directory of rpmbuild that the scripts of rpm would spl
     assertNoHarm();
     assert.notEqual(said.status, 0);
     assert.match(said.stderr, /_topdir/);
+  }
+});
+
+test('sources without a repository are refused in one line', async () => {
+  const { cwd } = await sourcesIn('unpacked');
+  rmSync(join(cwd, 'packaging/provenance.json'));
+  for (const args of [PACKAGE, ['packaging/dist.mjs']]) {
+    const { status, stderr } = await run(process.execPath, args, { cwd, limitMs });
+    assert.equal(status, 1);
+    assert.match(stderr, /^.*git clone.*\n$/);
   }
 });
