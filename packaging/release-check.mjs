@@ -53,6 +53,16 @@ const found = [
     version,
   ],
   ['its date', dayOf(find(read('packaging/rpm/ctdb-etcd-lock.spec'), /date_of_change (.*)\}/)), day],
+  [
+    'its earlier releases',
+    read('packaging/rpm/ctdb-etcd-lock.spec')
+      .match(/(?<=> - )[\d.]+/g)
+      .join(' '),
+    read('packaging/debian/changelog')
+      .match(/(?<=^\S+ \()[\d.]+/gm)
+      .slice(1)
+      .join(' '),
+  ],
 ];
 const binary = join(values.root, 'dist/ctdb_etcd_lock');
 const said = existsSync(binary)
