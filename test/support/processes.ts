@@ -51,7 +51,11 @@ export function run(command, args, options = {}) {
     const said = { stdout: '', stderr: '' };
     child.stdout?.setEncoding('utf8').on('data', (text) => (said.stdout += text));
     child.stderr?.setEncoding('utf8').on('data', (text) => (said.stderr += text));
-    const limit = setTimeout(() => child.kill('SIGKILL'), limitMs);
+    const limit = setTimeout(() => {
+      child.kill('SIGKILL');
+      // Its own children can keep the pipes open for ever.
+      for (const pipe of [child.stdout, child.stderr]) pipe?.destroy();
+    }, limitMs);
     child.once('error', reject);
     child.once('close', (status, signal) => {
       clearTimeout(limit);

@@ -2,7 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { patienceMs } from './real-time.ts';
 
 /**
- * Looks again and again until `look` yields something other than undefined, null or false, and resolves to that.
+ * Looks again and again until `look` yields something other than undefined, null, false or an empty string, and resolves
+ * to that.
  * Rejects with `what` and the time when it does not come true in time, or with whatever `look` throws.
  */
 export async function waitFor(what, look, options = {}) {
@@ -13,7 +14,7 @@ export async function waitFor(what, look, options = {}) {
     // Read first: a look that began in time and came back late says nothing about the end of the time.
     const isLast = performance.now() > endMs;
     const found = await look();
-    if (found !== undefined && found !== null && found !== false) return found;
+    if (![undefined, null, false, ''].includes(found)) return found;
     if (isLast) throw new Error(`Waited ${withinMs} ms in vain for this: ${what}`);
     await delay(everyMs);
   }
