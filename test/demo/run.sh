@@ -6,4 +6,4 @@ set -euo pipefail
 cd "$checkout"
 
 test/setup.sh --demo
-exec node test/demo/demo.ts
+exec test/without-samba.sh node test/demo/demo.ts

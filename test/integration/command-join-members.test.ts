@@ -1,6 +1,7 @@
 // `join` among live etcd members: how they start, come back, are added and are retired. test/systemd adds systemd and CTDB.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { makeSite } from '../support/join-network.ts';
 import { DONE } from '../support/join-sandbox.ts';
 import { RELEASE_1_2 } from '../support/previous-release.ts';
@@ -177,7 +178,7 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
 
   test('a cluster of release 1.2 carries on, and gets the mends', { skip: RELEASE_1_2.lacking }, async () => {
     const list = ['fs1=fd00::1', 'fs2=fd00::2', 'fs3=fd00::3'];
-    const previous = await RELEASE_1_2.build();
+    const previous = shellWord(await RELEASE_1_2.build());
     using site = await makeSite();
     const nodes = await addNodes(site, list);
     const [fs1, fs2, fs3] = nodes;
@@ -215,7 +216,7 @@ describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency:
       using site = await makeSite();
       await site.init(...THREE);
       const fs1 = await site.addNode('fs1', '10.0.0.1');
-      await fs1.run(fs1.join.replace('ctdb_etcd_lock', await RELEASE_1_2.build()));
+      await fs1.run(fs1.join.replace('ctdb_etcd_lock', shellWord(await RELEASE_1_2.build())));
       await fs1.stopMember();
       await fs1.run(LOSE_DATA);
       await assertRefused(fs1, 'join-quorum');

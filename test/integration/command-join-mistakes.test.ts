@@ -1,6 +1,7 @@
 // Mistakes of an administrator with which `join` could harm a cluster that runs.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { etcdProgram } from '../support/etcd-cluster.ts';
 import { makeSite } from '../support/join-network.ts';
 import { DONE } from '../support/join-sandbox.ts';
@@ -35,7 +36,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 
     await fs1.run('until grep -q "cluster version" /run/etcd.log; do sleep 0.1; done');
     await site.init(...THREE.slice(0, 2));
     const fs2 = await site.addNode('fs2', '10.0.0.2');
-    await fs2.run(`install ${etcdProgram('3.4', 'etcd')} /run/bin/old
+    await fs2.run(`install ${shellWord(etcdProgram('3.4', 'etcd'))} /run/bin/old
       printf '#!/bin/sh\\necho etcd Version: 3.99.0' >/run/bin/new; chmod 755 /run/bin/new`);
     for (const options of ['old', 'old --dry-run', 'new'])
       await assertRefused(fs2, 'join-version', `${fs2.join} --etcd /run/bin/${options}`);
@@ -77,7 +78,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 
     using site = await makeSite();
     const [fs1, fs2] = await startCluster(site, THREE.slice(0, 2));
     await site.init(THREE[0], `${THREE[1]},retired`);
-    await fs2.run(`${process.execPath} -e 'net.createServer().listen(4379)' &>/dev/null & echo $! >/run/ctdb.pid
+    await fs2.run(`${shellWord(process.execPath)} -e 'net.createServer().listen(4379)' &>/dev/null & echo $! >/run/ctdb.pid
       until ss -Hltn | grep -q 4379; do sleep 0.1; done`);
     await assertRefused(fs1, 'join-retired');
     await fs2.run('systemctl stop ctdb; iptables -A INPUT -p tcp --dport 4379 -j DROP');
@@ -139,7 +140,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 
       async () => {
         using site = await makeSite();
         const fs1 = await site.addLoneNode();
-        const program = (await release?.build()) ?? 'ctdb_etcd_lock';
+        const program = shellWord((await release?.build()) ?? 'ctdb_etcd_lock');
         await fs1.run(`${clockAhead('10 hours')} ${program} init --name FILES --out ${site.directory} ${WITHOUT_MEMBER.join(' ')}
           ${fs1.join.replace('ctdb_etcd_lock', program)}; cp -a ${site.directory} first`);
         await site.init();
@@ -157,7 +158,7 @@ describe('join', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 
     async () => {
       using site = await makeSite();
       const fs1 = await site.addLoneNode();
-      const previous = await PREVIOUS.build();
+      const previous = shellWord(await PREVIOUS.build());
       await fs1.run(
         `${previous} init --name FILES --out ${site.directory} ${WITHOUT_MEMBER.join(' ')}; ${fs1.join}`,
       );

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
 import { makeSite } from '../support/join-network.ts';
 import { PREVIOUS, RELEASE_1_3, RELEASE_1_4, RELEASE_1_5, RELEASE_1_6 } from '../support/previous-release.ts';
@@ -18,7 +19,7 @@ async function makeNode(list = WITHOUT_MEMBER) {
 }
 
 const filesOf = async (node) => (await node.files()).match(/.*etc\/(ctdb|systemd).*/g);
-const joinBy = async (release, node) => node.join.replace('ctdb_etcd_lock', await release.build());
+const joinBy = async (release, node) => node.join.replace('ctdb_etcd_lock', shellWord(await release.build()));
 
 async function assertFails(node, id, command) {
   const { status, stdout, stderr } = await node.try(command);

@@ -1,6 +1,7 @@
 // What `leave` takes back and what it keeps. test/systemd/migration.test.ts has it with real systemd and CTDB.
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { DONE, WOULD, makeSandbox } from '../support/join-sandbox.ts';
 import {
   PREVIOUS,
@@ -135,7 +136,7 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     [PREVIOUS, 'a site', SITE, WITHOUT_MEMBER, false],
   ])
     test(`undoes the join of release ${release.version} on ${what}`, { skip: release.lacking }, async () => {
-      const program = await release.build();
+      const program = shellWord(await release.build());
       using node = await makeSandbox('10.0.0.1');
       await node.run(setUp);
       const original = await stateOf(node);

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { Commit, RECORD } from '../release/commit.ts';
 import { runSteps } from '../release/run-steps.ts';
 import { isRunning, spawnTied, temporaryDirectory } from '../support/processes.ts';
@@ -117,7 +118,7 @@ void describe(
       const { root, run } = await makeCheckout();
       const testing = (name, code) => {
         writeFileSync(join(root, `.${name}.mjs`), `import { describe, test } from 'node:test'; ${code}`);
-        return step(name, `${process.execPath} --test .${name}.mjs`);
+        return step(name, `${shellWord(process.execPath)} --test .${name}.mjs`);
       };
       const steps = [
         step('a', 'false'),

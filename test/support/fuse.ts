@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { inOwnMounts } from './namespaces.ts';
 import { processState } from './processes.ts';
 import { waitFor } from './wait.ts';
@@ -14,7 +15,7 @@ export const NEEDS_FUSE = { skip: spawnSync('test', ['-w', '/dev/fuse']).status 
 export function withFuseOn(path, pidFile) {
   const mounted = `grep -q ' ${path} ' /proc/self/mountinfo`;
   return inOwnMounts(
-    `python3 ${PROGRAM} ${path} ${pidFile} & until ${mounted} && [ -s ${pidFile} ]; do sleep 0.02; done`,
+    `python3 ${shellWord(PROGRAM)} ${path} ${pidFile} & until ${mounted} && [ -s ${pidFile} ]; do sleep 0.02; done`,
   );
 }
 
