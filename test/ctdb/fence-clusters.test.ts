@@ -11,7 +11,7 @@ import { stage } from './support/stage.ts';
 for (const [version, release] of [
   ['4.13', 'bullseye'],
   ['4.22', 'trixie'],
-  ['4.25', 'forky'],
+  ['4.25 or later', 'forky'],
 ])
   stage(`on CTDB ${version}`, { release }, (scene) => {
     // fence-stop.test.ts cuts a follower off on the other releases.

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
+import { isAtLeast } from '../../src/commands/check/etcd-bugs.ts';
 import { ADDED_RELEASES, DEFAULT_RELEASE, etcdVersion } from '../support/etcd-programs.ts';
 import { waitFor } from '../support/wait.ts';
 import { startEtcd } from './support/bed.ts';
@@ -14,7 +15,8 @@ import { Scene } from './support/scene.ts';
 
 const RECOVERIES = 20;
 
-const RELEASES = { trixie: '4.22', forky: '4.25' };
+// Debian's testing moves on to later ones.
+const OLDEST = { trixie: '4.22', forky: '4.25' };
 
 // Each on the etcd of the other tests, and the later one on every etcd that was added to Debian's.
 const PAIRS = [
@@ -47,12 +49,14 @@ void it('CTDB 4.13 elects one leader by the lock, and one again when its helper 
 });
 
 for (const { release, etcd } of PAIRS) {
-  const name = `CTDB ${RELEASES[release]} starts, recovers, stops and crashes with its lock in etcd ${etcdVersion(etcd)}`;
+  const name = `the CTDB of ${release} starts, recovers, stops and crashes with its lock in etcd ${etcdVersion(etcd)}`;
   void it(name, async (test) => {
     await using scene = await Scene.make({ release, etcdRelease: etcd });
     const { ctdb } = scene;
     const leader = await ctdb.allOk();
-    assert.match(await leader.ctdb('version'), new RegExp(RELEASES[release].replace('.', '\\.')));
+    const version = (await leader.ctdb('version')).trim();
+    test.diagnostic(`CTDB ${version}`);
+    assert.ok(isAtLeast(version, OLDEST[release]), version);
     let judge = new Judge(ctdb);
 
     test.diagnostic(tellRecoveries(await forceRecoveries(ctdb, RECOVERIES), judge));

@@ -160,14 +160,16 @@ describe('after join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
 
   test('the settings for etcd 3.5 are outdated once the member runs 3.6, and those for 3.6 never are', async () => {
     using node = await loneMember('later');
-    // Debian has no etcd 3.6, so this is the one fact that is made up.
+    // The version is made up, and the setting gets its name of 3.5 whichever etcd runs.
+    await node.run('sed -i s/^ETCD_PEER_SKIP/ETCD_EXPERIMENTAL_PEER_SKIP/ /etc/ctdb-etcd/etcd.env');
     const script = `const { inspectJoined } = await import('${import.meta.resolve('../../src/commands/check/joined-facts.ts')}');
       for (const version of [undefined, '3.5.30', '3.6.0', '3.10.1']) {
         const probes = [{ endpoint: '10.0.0.1:2379', version }];
         const joined = await inspectJoined({ run: async () => ({ kind: 'missing' }) }, { probes });
         console.log(joined.outdatedFiles.join());
       }`;
-    const outdated = () => node.run(`${process.execPath} --input-type=module -e ${shellWord(script)}`);
+    const outdated = () =>
+      node.run(`${shellWord(process.execPath)} --input-type=module -e ${shellWord(script)}`);
     assert.equal(await outdated(), `\n\n${'/etc/ctdb-etcd/etcd.env\n'.repeat(2)}`);
     await node.run('sed -i s/EXPERIMENTAL_// /etc/ctdb-etcd/etcd.env');
     assert.equal(await outdated(), '\n\n\n\n');

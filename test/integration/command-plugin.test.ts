@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { runAdmin } from '../support/admin-command.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
-import { LATEST_RELEASE, needsRelease } from '../support/etcd-programs.ts';
+import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { counterOf } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
@@ -15,6 +15,9 @@ import { SLOWNESS_IDS } from '../support/real-time.ts';
 
 /** `label=value[unit];warning;critical;lowest;highest` (Monitoring Plugins Development Guidelines). */
 const NUMBER = /^[a-z_]+=-?\d+(\.\d+)?(s|B)?(;-?\d*(\.\d+)?:?){0,4}$/;
+
+/** The etcd of each release of Debian has known bugs. */
+const ACCEPTED = { accept_warnings: 'version-bug' };
 
 /** Runs it, again where other tests made the members slow, and takes the line apart as Icinga does. */
 async function plugin(bench, ...args) {
@@ -31,12 +34,11 @@ async function plugin(bench, ...args) {
   return { status, text, numbers: new Map(numbers.map((one) => one.split('=', 2))) };
 }
 
-void describe('check --plugin, on three members', needsRelease('3.5-forky'), () => {
-  // One without a known bug that is worth a warning.
+void describe('check --plugin, on three members', () => {
   const cluster = EtcdCluster.forSuite({ release: LATEST_RELEASE, members: 3 });
 
   test('is OK, says who holds the lock, and gives the numbers', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await LockBench.make(cluster, ACCEPTED);
     const free = await plugin(bench);
     assert.equal(free.status, 0, free.text);
     assert.equal(free.text, 'CTDB LOCK OK - nobody holds the lock; 3 of 3 members answer');
@@ -55,7 +57,7 @@ void describe('check --plugin, on three members', needsRelease('3.5-forky'), () 
   });
 
   test('writes no entry into the raft log, and takes no lease, where check does both [real time]', async (t) => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await LockBench.make(cluster, ACCEPTED);
     const applied = () => counterOf(cluster, 'etcd_server_proposals_applied_total');
     const cost = async (args) => {
       const look = async () => [
@@ -85,7 +87,7 @@ void describe('check --plugin, on three members', needsRelease('3.5-forky'), () 
   });
 
   test('is WARNING with the member that is down, and CRITICAL below the majority', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await LockBench.make(cluster, ACCEPTED);
     const [, second, third] = cluster.members;
     await third.stop();
     const warning = await plugin(bench);

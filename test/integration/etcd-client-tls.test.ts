@@ -93,10 +93,10 @@ test('insecure_skip_verify takes a certificate that has expired, is not yet vali
 });
 
 for (const cipher of ['TLS 1.2', 'TLS 1.3']) {
-  const needs = cipher === 'TLS 1.2' ? needsRelease('3.5-forky') : {};
+  const needs = cipher === 'TLS 1.2' ? needsRelease('3.5-trixie') : {};
   void describe(`a member that wants client certificates, over ${cipher}`, needs, () => {
     const cluster = EtcdCluster.forSuite({
-      release: cipher === 'TLS 1.2' ? '3.5-forky' : undefined,
+      release: cipher === 'TLS 1.2' ? '3.5-trixie' : undefined,
       tls: { caFile: authority.certFile, ...server, clientCertAuth: true },
       args: cipher === 'TLS 1.2' ? ['--tls-max-version=TLS1.2'] : [],
     });

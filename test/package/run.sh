@@ -7,6 +7,7 @@ set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
 cd "$checkout"
+need_programs_in_tmpdir
 
 setup_options=()
 if [ "${1-}" = --no-build ]; then
@@ -16,6 +17,8 @@ fi
 files=("$@")
 if [ ${#files[@]} -eq 0 ]; then files=(test/package/*.test.ts); fi
 
+# Only its etcd is new enough for `check` to find nothing.
+export ETCD_SUITES=forky
 test/package/setup.sh "${setup_options[@]}"
 
 exec unshare --net --mount --propagation private bash -c 'ip link set lo up; exec "$@"' bash \

@@ -12,7 +12,7 @@ import { waitFor } from '../support/wait.ts';
 import { Root } from './root.ts';
 
 const MEMBERS = [1, 2, 3];
-const RELEASE = '3.5-forky';
+const RELEASE = 'forky';
 const SUBNET = '10.66.1';
 /** The members of etcd, and the nodes of CTDB by their host names. */
 const HOSTS = MEMBERS.map(

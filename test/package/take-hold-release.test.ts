@@ -13,7 +13,7 @@ for (const release of CLEAN_RELEASES) {
       await using root = Root.make(release, 'clean');
       await root.dpkg('--install', built(DEB));
 
-      await using cluster = await EtcdCluster.start({ release: '3.5-forky' });
+      await using cluster = await EtcdCluster.start({ release: '3.5-trixie' });
       writeFileSync(join(root.path, CONFIG), `hosts = ${cluster.hosts}\nnetbios_name = CLEAN\n`);
       await using parent = MutexParent.start();
       const run = { env: ctdbEnvironment('/etc/ctdb'), program: HELPER, root: root.path };

@@ -2,9 +2,13 @@
 import { basename } from 'node:path';
 import { DEBIAN_RELEASES } from '../support/etcd-programs.ts';
 
+/** A release is also tested with the etcd that Debian's testing has at that time. */
+const TESTING = 'forky';
+const WITH_TESTING = `ETCD_SUITES=${TESTING}`;
+
 /** What steps need. These run first and alone, in this order, so that no step builds or installs beside another. */
 export const SETUPS = {
-  binary: 'rm -f dist/ctdb_etcd_lock && test/setup.sh --prometheus',
+  binary: `rm -f dist/ctdb_etcd_lock && ${WITH_TESTING} test/setup.sh --prometheus`,
   ctdb: 'test/ctdb/setup.sh bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}',
   ceph: 'test/ctdb/setup.sh bookworm-ceph',
   gluster: 'test/ctdb/setup.sh bookworm-gluster',
@@ -66,7 +70,10 @@ export function stepsOf(paths) {
   };
 
   for (const lane of ['real-time', 'parallel'])
-    add(`tests/${lane}`, `LANE=${lane} npm run test:all`, { lane: 'alone', needs: ['binary'] });
+    add(`tests/${lane}`, `${WITH_TESTING} LANE=${lane} npm run test:all`, {
+      lane: 'alone',
+      needs: ['binary'],
+    });
   // More clusters than processors would lengthen only our pauses: a lock file needs no processor.
   const compare = '--jobs "$(nproc)" --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"';
   add('compare', `npm run compare:ctdb -- ${compare}`, {
@@ -102,10 +109,14 @@ export function stepsOf(paths) {
     entries: ['test/fault/main.ts', 'test/fault/transport/main.ts'],
     uses: ['faults', 'sim'],
   };
-  add('faults/transport', 'npm run faults:transport', faults);
-  for (const [nth, release] of DEBIAN_RELEASES.entries()) {
+  add('faults/transport', `${WITH_TESTING} npm run faults:transport`, faults);
+  for (const [nth, release] of [...DEBIAN_RELEASES, TESTING].entries()) {
     const which = nth === 0 ? '' : ' --by-release';
-    add(`faults/${release}`, `npm run faults -- --etcd ${release}${which} --again --out "$STEP_DIR"`, faults);
+    add(
+      `faults/${release}`,
+      `${WITH_TESTING} npm run faults -- --etcd ${release}${which} --again --out "$STEP_DIR"`,
+      faults,
+    );
   }
 
   // These come first because they are few and long. They run the commands of the manual.

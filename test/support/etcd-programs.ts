@@ -1,14 +1,14 @@
-// The etcd programs that the tests run: those of Debian's releases, which test/setup.sh unpacks, any that ETCD_DIR_… names,
+// The etcd programs that the tests run: those of Debian's releases, which test/setup.sh unpacks, any that a variable adds,
 // and the machine's own: the one that ETCD names or, where none of Debian's is there, the one in PATH.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const CACHE = fileURLToPath(new URL('../../.cache/etcd/', import.meta.url));
 
-/** The releases that test/setup.sh unpacks on Debian, by Debian release: bookworm, trixie, forky. */
-export const DEBIAN_RELEASES = ['3.4', '3.5-trixie', '3.5-forky'];
+/** The releases that test/setup.sh unpacks on Debian, by Debian release: bookworm, trixie. */
+export const DEBIAN_RELEASES = ['3.4', '3.5-trixie'];
 
 const VARIABLE = /^ETCD_DIR_(\w+)$/;
 
@@ -28,7 +28,7 @@ function foldersOf(environment) {
 
 const FOLDERS = foldersOf(process.env);
 
-const { ETCD = '', PATH = '' } = process.env;
+const { ETCD = '', ETCD_SUITES = '', PATH = '' } = process.env;
 const UNPACKED = DEBIAN_RELEASES.filter((release) => existsSync(join(CACHE, release)));
 /** The label of the machine's own etcd, if that is used. */
 const LOCAL = ETCD !== '' || UNPACKED.length === 0 ? ['local'] : [];
@@ -40,16 +40,8 @@ function localProgram(name) {
   return join(folders.find((folder) => existsSync(join(folder, name))) ?? downloaded, name);
 }
 
-/** Later releases than the three, which test/setup.sh has found in Debian. */
-function newerInCache() {
-  if (!existsSync(CACHE)) return [];
-  return readdirSync(CACHE, { withFileTypes: true })
-    .filter((entry) => entry.isSymbolicLink() && !DEBIAN_RELEASES.some((label) => label === entry.name))
-    .map(({ name }) => name);
-}
-
-/** The releases beside the three of Debian's: later ones that test/setup.sh found, and those that ETCD_DIR_… names. */
-export const ADDED_RELEASES = [...new Set([...newerInCache(), ...FOLDERS.keys()])];
+/** The releases that ETCD_SUITES and ETCD_DIR_… add. What else is in the cache does not count. */
+export const ADDED_RELEASES = [...new Set([...(ETCD_SUITES.match(/\S+/g) ?? []), ...FOLDERS.keys()])];
 
 /** Every release that the tests can run. */
 export const ETCD_RELEASES = [...new Set([...UNPACKED, ...LOCAL, ...ADDED_RELEASES])];

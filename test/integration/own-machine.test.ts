@@ -1,0 +1,63 @@
+// What the scripts that start the tests keep away from them: the caller's settings, and the machine's own CTDB.
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { inOwnMounts } from '../support/namespaces.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
+
+const cwd = join(import.meta.dirname, '../..');
+
+/** Runs a command in the checkout, with stand-ins for the programs that are given as scripts. */
+async function start([program, ...args], variables = {}, standIns = {}) {
+  const bin = await temporaryDirectory('bin');
+  for (const [name, script] of Object.entries(standIns))
+    writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  return run(program, args, { cwd, env: { PATH: `${bin}:${process.env.PATH}`, ...variables } });
+}
+
+test("a site's settings, those of a rebase and an odd TMPDIR do not reach the tests, and their own do", async () => {
+  const own = ['ETCD_DIR_3_6', 'ETCD_RELEASE', 'ETCD_SUITES'];
+  const foreign = [
+    'ETCDCTL_ENDPOINTS',
+    'ETCD_WAL_DIR',
+    'CTDB_SOCKET',
+    'GIT_DIR',
+    'GIT_INDEX_FILE',
+    'TMPDIR',
+    'TMP',
+  ];
+  const variables = Object.fromEntries([...own, ...foreign].map((name) => [name, '/a b']));
+  const { stdout, stderr } = await start(['bash', '-c', '. test/env.sh; env'], variables);
+  assert.deepEqual(stdout.match(/^\w+(?==\/a b$)/gm).sort(), own);
+  assert.match(stderr, /TMPDIR/);
+});
+
+for (const script of ['test/run.sh', 'test/unit/run.sh'])
+  test(`${script} refuses a TMPDIR in which no program can run`, async () => {
+    const noexec = inOwnMounts('mount -t tmpfs -o noexec tmpfs "$TMPDIR"');
+    const variables = { TMPDIR: await temporaryDirectory('noexec') };
+    const { status, stdout, stderr } = await start(
+      [...noexec, script, 'test/unit/support.test.ts'],
+      variables,
+    );
+    assert.deepEqual([status, stdout], [1, '']);
+    assert.match(stderr, /^.*TMPDIR.*\n$/);
+  });
+
+test("the machine's ctdb and its processes are hidden, unless namespaces are forbidden", async () => {
+  const look = ['test/without-samba.sh', 'sh', '-c', 'pgrep -f own-machin[e] >/dev/null && echo seen; ctdb'];
+  const hidden = await start(look, {}, { ctdb: 'exit 7' });
+  assert.deepEqual([hidden.status, hidden.stdout, hidden.stderr], [127, '', '']);
+  const forbidden = await start(look, {}, { ctdb: 'exit 7', unshare: 'exit 1' });
+  assert.deepEqual([forbidden.status, forbidden.stdout], [7, 'seen\n']);
+  assert.match(forbidden.stderr, /namespaces/);
+});
+
+test('the set-up tells needrestart to leave the services alone', async () => {
+  const install = '. test/env.sh; . test/setup/apt.sh; install_debian_packages absent';
+  const standIns = { id: 'echo 0', 'apt-get': 'test -n "$NEEDRESTART_SUSPEND"' };
+  const { status, stdout } = await start(['bash', '-c', install], {}, standIns);
+  assert.match(stdout, /apt-get: absent/);
+  assert.equal(status, 0);
+});
