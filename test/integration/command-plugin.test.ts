@@ -159,7 +159,7 @@ void describe('check --plugin, on three members', () => {
     await new Promise((resolve) => silent.listen(0, '127.0.0.1', resolve));
     const { port } = silent.address();
     const hosts = `127.0.0.1:${port},${cluster.members[0].endpoint}`;
-    await using bench = await LockBench.make(cluster, { hosts });
+    await using bench = await LockBench.make(cluster, { ...ACCEPTED, hosts });
     const said = await plugin(bench, '--timeout', '1');
     silent.close();
     assert.equal(said.status, 3);

@@ -138,8 +138,11 @@ for (const cipher of ['TLS 1.2', 'TLS 1.3']) {
     });
 
     test('refuses a client without one, and the message says so', async () => {
-      // With TLS 1.2 the alert is the one that a member without a common cipher sends as well.
-      assert.match(await tryTo(cluster), cipher === 'TLS 1.3' ? /^tls-wants-cert$/ : /^tls-refused/);
+      // With TLS 1.2 the alert depends on the build of etcd. It can be that of a member without a common cipher.
+      assert.match(
+        await tryTo(cluster),
+        cipher === 'TLS 1.3' ? /^tls-wants-cert$/ : /^tls-(wants-cert|refused)$/,
+      );
     });
 
     test('refuses one of a stranger, and one that has expired, and names the file', async () => {
