@@ -1,7 +1,7 @@
 // What `check` finds on real members: things broken one at a time, and mended as it says. Most of it runs in this process;
 // test/integration/check-connection.test.ts has the connections, and test/unit/commands/check the verdicts.
 import assert from 'node:assert/strict';
-import { chmod, copyFile, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { runAdmin, runOnTerminal } from '../support/admin-command.ts';
@@ -19,6 +19,10 @@ import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 import { fillDatabase } from './fill-database.ts';
+
+// A lock string knows no quotes, and the path of the checkout can have a space.
+const HELPER = join(await temporaryDirectory('helper'), 'ctdb_etcd_lock');
+await symlink(helperProgram(), HELPER);
 
 /** The findings, each of which has an entry in the failure guide, and a remedy when it is a warning or a problem. */
 async function check(node, configFile) {
@@ -142,7 +146,6 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     assert.deepEqual(verdictsOf(json, 'holder-foreign'), ['problem']);
   });
 
-  const HELPER = helperProgram();
   /** What `check` makes of a cluster lock in ctdb.conf. */
   for (const [what, conf, verdict, id] of [
     ['this helper with its identity', `!${HELPER} --name CHECK --cluster-id @ID -v`, 'ok', 'ctdb-ok'],

@@ -165,7 +165,9 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3
   test('keeps the units that a site has copied from release 1.3', { skip: RELEASE_1_3.lacking }, async () => {
     using node = await makeNode();
     const join = await joinBy(RELEASE_1_3, node);
-    await node.run(`mkdir -p ${UNITS}; cp -r ${RELEASE_1_3.tree}/packaging/systemd/ctdb* ${UNITS}`);
+    await node.run(
+      `mkdir -p ${UNITS}; cp -r ${shellWord(RELEASE_1_3.tree)}/packaging/systemd/ctdb* ${UNITS}`,
+    );
     const original = await filesOf(node);
     await node.run(`${join}; ${node.join}; ${LEAVE} --force`);
     assert.deepEqual(await filesOf(node), original);

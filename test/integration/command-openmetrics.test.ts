@@ -281,7 +281,7 @@ void describe('the alerts', NEEDS_PROMETHEUS, () => {
   });
 
   test('fire when they should, and are silent about a healthy lock', async () => {
-    const cases = new URL('../support/alerts.test.yml', import.meta.url).pathname;
+    const cases = join(import.meta.dirname, '../support/alerts.test.yml');
     const { status, stdout, stderr } = await promtool(['test', 'rules', cases]);
     assert.equal(status, 0, stdout + stderr);
   });
