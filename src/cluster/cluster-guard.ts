@@ -59,6 +59,11 @@ export class ClusterGuard {
     return new ClusterGuard(config.expectedClusterId, config.given.clusterId && '--cluster-id');
   }
 
+  /** That of the cluster whose answers are accepted, once it is known. */
+  get id(): string | undefined {
+    return this.#clusterId;
+  }
+
   /**
    * Returns the same member with a check of each answer. A refused answer rejects with kind `proxy` or `otherStore`, or
    * with `wrongCluster` when the configuration gives the cluster ID.

@@ -82,6 +82,8 @@ const latestExpiryMs = ({ receivedAtMs, remainingMs }: LockSample): number =>
 export interface LockSource {
   readonly members: Members;
   readonly directory: string;
+  /** Asked before each reading. While a node is down, one watch lasts through many recoveries. */
+  readonly isOutdated?: () => boolean;
 }
 
 /**
@@ -99,7 +101,7 @@ export async function watchLock(
   while (!signal.aborted) {
     const startedAtMs = clock.now();
     try {
-      source ??= await connect();
+      if (source === undefined || source.isOutdated?.() === true) source = await connect();
       on.view(detector.add(await sampleLock(source, clock, signal)));
     } catch (error) {
       source = undefined;

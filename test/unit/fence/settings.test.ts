@@ -13,13 +13,52 @@ function newSettings(config) {
     clock: world.clock,
     load: () => world.load(),
     findEndpoints: (found) => world.findEndpoints(found),
-    findDirectory: async ({ name }) => name,
+    readCheckedLock: async () => world.checked,
+    findDirectory: async ({ name }) => name ?? assert.fail('testparm hangs'),
     onFailure: (what) => world.failures.push(what),
   });
   return world;
 }
 
-test('new hosts are followed, a new name of the lock is not', async () => {
+const CHECKED = { directory: 'RIGHT', clusterId: '7', endpoints: ['a', 'b'] };
+const fileWith = (changes) => ({ file: 'etcd', name: 'WRONG', endpoints: ['c', 'b'], ...changes });
+const lockOf = ({ directory, config }) => [directory, config.expectedClusterId, config.endpoints.join('')];
+
+for (const [what, damage] of Object.entries({
+  'names another one': () => undefined,
+  'names none': (world) => (world.config = fileWith({ name: undefined })),
+  'cannot be read': (world) => (world.load = () => Promise.reject(new Error('EIO'))),
+  'needs a name server that fails': (world) => (world.findEndpoints = () => Promise.reject(new Error('DNS'))),
+}))
+  test(`the lock of the last recovery is read, also if the file ${what}`, async () => {
+    const world = newSettings(fileWith());
+    await world.settings.place();
+    world.checked = CHECKED;
+    damage(world);
+    assert.deepEqual(lockOf(await world.settings.place()), ['RIGHT', '7', 'abc']);
+    world.checked = undefined;
+    assert.deepEqual(lockOf(await world.settings.place()), ['RIGHT', '7', 'abc']);
+  });
+
+test('after a recovery whose lock is unknown, the name is looked up again until that succeeds', async () => {
+  const world = newSettings(fileWith());
+  await world.settings.place();
+  Object.assign(world, { checked: 'incomplete', config: fileWith({ name: undefined }) });
+  await world.settings.place();
+  assert.equal(world.failures.length, 1);
+  world.config = fileWith({ name: 'RIGHT' });
+  assert.equal((await world.settings.place()).directory, 'RIGHT');
+});
+
+test('allow_reconnect = no does not keep the fence from a new first member', async () => {
+  for (const endpoints of [CHECKED.endpoints, ['b', 'a'], ['c']]) {
+    const world = newSettings(fileWith({ useOtherMembers: false, endpoints }));
+    world.checked = CHECKED;
+    assert.equal((await world.settings.place()).config.useOtherMembers, endpoints !== CHECKED.endpoints);
+  }
+});
+
+test('without news of a recovery, new hosts are followed, and a new name of the lock is not', async () => {
   const world = newSettings({ file: 'etcd', name: 'A', hosts: 'old' });
   await world.settings.place();
   world.config = { file: 'etcd', name: 'B', hosts: 'new' };

@@ -183,6 +183,7 @@ function* otherConfig(
 
 function* identity(given: Identity, { directory }: Facts, { conf }: CtdbFacts, remedy: string): Findings {
   const helper = `"${conf.path}": ${conf.option} is this helper`;
+  const price = 'one node that cannot use etcd fails every recovery of the cluster';
   // Of two nodes with one --name and different directories, at least one lacks the default, and is warned.
   const isNameEnough =
     given.name !== undefined &&
@@ -192,14 +193,17 @@ function* identity(given: Identity, { directory }: Facts, { conf }: CtdbFacts, r
     ...(given.clusterId ? [] : ['--cluster-id']),
   ];
   if (lacking.length > 0) {
-    const message = `${helper}, without ${lacking.join(' and ')}: CTDB cannot detect a node that takes another lock`;
+    const message = `${helper}, without ${lacking.join(' and ')}: CTDB cannot detect a node that takes another lock, and ${price}`;
     yield warning('ctdb-identity', message, remedy);
     return;
   }
   yield ok('ctdb-ok', `${helper}, with ${given.directory ? '--directory' : '--name'} and --cluster-id`);
   if (given.directory === undefined)
     yield {
-      ...note('ctdb-directory', 'CTDB does not compare lock_prefix and locks_dir between the nodes'),
+      ...note(
+        'ctdb-directory',
+        `without --directory, CTDB does not compare lock_prefix and locks_dir between the nodes, and ${price}`,
+      ),
       remedy,
     };
 }

@@ -1,0 +1,132 @@
+// Which lock the packed fence reads. Node 2 holds the right one, so a fence that reads it stops when that node is lost.
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { readCheckedLock } from '../../src/ctdb/checked-lock.ts';
+import { formatHolder } from '../../src/lock/holder-record.ts';
+import { EtcdCluster } from '../support/etcd-cluster.ts';
+import { FakeCtdbd } from '../support/fake-ctdbd.ts';
+import { TcpProxy } from '../support/tcp-proxy.ts';
+
+const NODE_2_IS_LOST = { flags: [0, 0, 1], leader: null };
+
+let locks = 0;
+
+void describe('the lock that the fence reads [real time]', { concurrency: 2 }, () => {
+  const [etcd, otherEtcd] = [EtcdCluster.forSuite(), EtcdCluster.forSuite()];
+
+  /** A node whose fence has started with these mistakes in its file. */
+  async function startNode(mistakes = {}, prepare = () => undefined) {
+    const name = `CHECKED${(locks += 1)}`;
+    const [, lease] = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '300']));
+    const process = { pid: 1, startTicks: 1, bootId: 'boot', namespaces: '1/2' };
+    const record = formatHolder({ process, ttlMs: 300_000, refreshMs: 60_000, addresses: ['10.98.0.3'] });
+    await etcd.etcdctl(['put', '--lease', lease, `/_locks/_ctdb/${name}/${lease}`, record]);
+    const ctdbd = await FakeCtdbd.start({});
+    const node = Object.assign(ctdbd, {
+      name,
+      file: join(ctdbd.base.base, 'etcd_lock_checked.json'),
+      edit: (changes) => ctdbd.base.configure({ hosts: etcd.hosts, netbios_name: name, ...changes }),
+      async passCheck() {
+        const output = ctdbd.run(['-vv']);
+        await ctdbd.until('the check has passed', () => output() === '1EOF');
+      },
+      /** Resolves to the cause for which the fence stops the node. */
+      async loseHolder() {
+        ctdbd.set(NODE_2_IS_LOST);
+        for (;;) {
+          // The fence sees a renewal only of a lease that has aged by a second.
+          await ctdbd.rounds(4);
+          const cause = /^Fencing.*\[(.*)\]$/m.exec(ctdbd.log)?.[1];
+          if (cause !== undefined || ctdbd.state.checks > 100) return cause;
+          await etcd.etcdctl(['lease', 'keep-alive', '--once', lease]);
+        }
+      },
+    });
+    await prepare(node);
+    await node.edit(mistakes);
+    const output = node.run(['-vv']);
+    await node.until('the helper has answered', () => output()[0]);
+    await node.fence();
+    await node.rounds(2);
+    return node;
+  }
+
+  for (const [key, wrong] of Object.entries({
+    netbios_name: () => 'TYPO',
+    locks_dir: () => 'typo',
+    lock_prefix: () => '/typo',
+    hosts: () => otherEtcd.hosts,
+  })) {
+    test(`follows a corrected ${key} at a recovery`, async () => {
+      await using node = await startNode({ [key]: wrong() });
+      await node.edit();
+      await node.passCheck();
+      assert.equal(await node.loseHolder(), 'fence-other-side');
+    });
+
+    test(`stays after an edit of ${key}, a check that fails, and a new fence`, async () => {
+      await using node = await startNode();
+      await node.edit({ [key]: key === 'hosts' ? wrong() : `${wrong()}2` });
+      const output = node.run();
+      assert.equal(await node.until('the helper answers', () => output()[0]), '0');
+      const fence = await node.fence();
+      process.kill(fence.pid, 'SIGKILL');
+      await node.fence(fence);
+      assert.equal(await node.loseHolder(), 'fence-other-side');
+    });
+  }
+
+  test('follows a corrected smb.conf, also if testparm fails after the recovery', async () => {
+    const setName = ({ base }, name) =>
+      base.script('testparm', `echo 'doing parameter netbios name = ${name}' >&2; echo ${name}`);
+    await using node = await startNode({ netbios_name: undefined }, (one) => setName(one, 'TYPO3'));
+    await setName(node, node.name);
+    await node.passCheck();
+    await node.base.script('testparm', 'exit 1');
+    assert.equal(await node.loseHolder(), 'fence-other-side');
+  });
+
+  test('follows a recovery also while the fence is reading', async () => {
+    await using node = await startNode({ netbios_name: 'TYPO4' });
+    node.set(NODE_2_IS_LOST);
+    await node.until('it reads', () => node.log.includes('Fence: no-holder'));
+    await node.rounds(2);
+    await node.edit();
+    await node.passCheck();
+    assert.equal(await node.loseHolder(), 'fence-other-side');
+  });
+
+  for (const [whose, cluster, cause] of [
+    ['the same', etcd, 'fence-other-side'],
+    ['another', otherEtcd, 'fence-no-etcd'],
+  ])
+    test(`leads to ${cause} when the members are gone, and hosts names ${whose} cluster`, async () => {
+      await using former = await TcpProxy.start(etcd.hosts);
+      await using node = await startNode({ hosts: former.endpoint });
+      await former[Symbol.asyncDispose]();
+      await node.edit({ hosts: cluster.hosts });
+      assert.equal(await node.loseHolder(), cause);
+    });
+
+  test('is looked up again if a full disk has left the file empty', async () => {
+    await using node = await startNode({ netbios_name: 'TYPO5' });
+    await node.edit();
+    writeFileSync(node.file, '');
+    assert.equal(await node.loseHolder(), 'fence-other-side');
+  });
+
+  test('is not that of an earlier ctdbd', async () => {
+    await using node = await startNode();
+    await node.until('it is written', () => readCheckedLock(node.process.pid));
+    writeFileSync(node.file, JSON.stringify({ ctdbd: '1 1', directory: '/old/', endpoints: [] }));
+    assert.equal(await readCheckedLock(node.process.pid), undefined);
+  });
+
+  test('fails no recovery if it cannot be written, and the log says so', async () => {
+    await using node = await startNode({}, ({ file }) => mkdirSync(file));
+    await node.passCheck();
+    await node.until('it is logged', () => node.lines('fence-failed').length > 0);
+  });
+});
