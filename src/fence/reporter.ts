@@ -64,6 +64,10 @@ export class Reporter {
   #reported: 'unknown' | 'fenced' | 'serving' = 'unknown';
   /** The generations of the attempts at the present recovery in which the fence has acted. */
   readonly #aborted = new Set<number>();
+  /** That of the last attempt at a recovery. */
+  #generation: number | undefined;
+  /** Since the last success. */
+  #attempts = 0;
 
   constructor(tools: Tools) {
     this.#tools = tools;
@@ -74,6 +78,20 @@ export class Reporter {
     if (isFenced || !state.isRecovered || state.banS > 0 || this.#reported === 'serving') return;
     this.#reported = 'serving';
     this.#tools.report({ fenced: undefined });
+  }
+
+  /**
+   * With each state. CTDB tells nobody of a failed recovery, and on most nodes even the recovery mode ends.
+   * @param hasSucceeded the leader has announced the end of a recovery since the last state
+   */
+  countRecoveries({ generation, isRecovered }: DaemonState, hasSucceeded: boolean): void {
+    const isAttempt = isRecovered && generation !== (this.#generation ?? generation);
+    this.#generation = generation;
+    if (hasSucceeded) {
+      this.#attempts = 0;
+      this.#tools.report({ failedRecoveries: undefined });
+    } else if (isAttempt && (this.#attempts += 1) > 1)
+      this.#tools.report({ failedRecoveries: { count: this.#attempts - 1, at: new Date().toISOString() } });
   }
 
   /** With each new cause. Only the first of a stop is told. */

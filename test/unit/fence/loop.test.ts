@@ -360,3 +360,39 @@ for (const [name, addressHosts, changes, expected] of [
     const { timesOf } = run({ ms: 8_000, stateAt, at, addressHosts });
     assert.deepEqual([timesOf('announce'), timesOf('takeover run')], [[3_000], expected]);
   });
+
+for (const [name, stateAt, successesMs, expected] of [
+  ['attempts of 5 s that fail', (atMs) => ({ generation: 2 + Math.floor(atMs / 5_000) }), [], [1, 2, 3]],
+  [
+    'only the failures since the last success',
+    (atMs) => ({ generation: 2 + Math.floor(atMs / 5_000) }),
+    [12_000],
+    [1, 0, 1],
+  ],
+  [
+    'nothing for recoveries that succeed before it has seen them',
+    (atMs) => ({ generation: 2 + Math.floor(atMs / 10_000) }),
+    [10_000, 20_000],
+    [0, 0],
+  ],
+  [
+    'nothing for one slow recovery',
+    (atMs) => (atMs < 1_000 ? {} : { generation: 99, isRecovering: true }),
+    [],
+    [],
+  ],
+  [
+    'nothing for a ban and the recovery after it',
+    (atMs) => (atMs < 1_000 ? {} : atMs < 9_000 ? { ...INACTIVE, generation: 1 } : { generation: 99 }),
+    [],
+    [],
+  ],
+])
+  test(`the fence counts ${name}`, () => {
+    const at = (atMs, fence) => successesMs.includes(atMs) && fence.onRecovered();
+    const told = run({ ms: 22_000, stateAt, at }).reports.filter((one) => 'failedRecoveries' in one);
+    assert.deepEqual(
+      told.map(({ failedRecoveries }) => failedRecoveries?.count ?? 0),
+      expected,
+    );
+  });

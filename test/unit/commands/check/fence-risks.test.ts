@@ -34,6 +34,9 @@ const UNREADABLE = { shares: { caching: [], unknown: { source: 'ceph.conf', clau
 const stopped = (isThisNode) => ({ roles: [{ pnn: 0, isThisNode, isStopped: true, isInactive: true }] });
 const SLOW = { ttlMs: 300_000, refreshMs: 30_000 };
 const FENCED = { fenced: { cause: 'fence-ctdbd', reason: 'it hangs', since: 'noon' } };
+const failed = (count, agoMs) => ({
+  failedRecoveries: { count, at: new Date(healthyFacts().wallNowMs - agoMs).toISOString() },
+});
 
 for (const [changes, ids, text = /^/] of [
   [{}, ''],
@@ -88,6 +91,10 @@ for (const [changes, ids, text = /^/] of [
   [{ risks: HANGS, report: FENCED }, 'ctdb-fenced'],
   [{ risks: UNREADABLE }, 'samba-unknown', /denied(?!.*testparm)/],
 
+  [{ report: failed(1, 0) }, ''],
+  [{ report: failed(2, 35_000) }, 'ctdb-recovery-fails', /systemctl stop ctdb/],
+  [{ report: failed(9, 90_000) }, ''],
+
   [{ report: FENCED }, 'ctdb-fenced', /noon.*it hangs.*fence-ctdbd/],
   [{ report: { unread: 'denied' }, ctdb: { fence: { state: 'running', pid: 7 } } }, 'fence-unknown'],
 ])
@@ -96,6 +103,16 @@ for (const [changes, ids, text = /^/] of [
     assert.equal(found.map(({ id }) => id).join(' '), ids);
     if (found.length > 0) assert.match(diagnosticText(found[0]), text);
   });
+
+test('the line for a monitor names failing recoveries, however many other problems come first', () => {
+  const facts = factsOf({ report: failed(2, 0) });
+  const other = { verdict: 'problem', id: 'net-none', endpoint: '', message: 'long '.repeat(200) };
+  const run = { isComplete: false, timeoutMs: 10_000, tookMs: 10_000 };
+  assert.match(
+    pluginResult(facts, [other, ...runChecks(facts)], run).line,
+    /CRITICAL.*\[ctdb-recovery-fails\]/,
+  );
+});
 
 // After a cold start, a recovery waits for the event `startup` of a node whose ctdbd answers all the while.
 test('a recovery that took longer than the keepalive gives no warning', async () => {
