@@ -17,13 +17,14 @@ export function optionsOf(profile) {
 }
 
 /** Three members of etcd on the hub, which every node reaches; `DEFAULT_RELEASE` unless said otherwise. */
-export async function startEtcd(args = [], release = DEFAULT_RELEASE) {
+export async function startEtcd(args = [], release = DEFAULT_RELEASE, tls = undefined) {
   await makeHub();
   return EtcdCluster.start({
     release,
     members: 3,
     address: (index) => ETCD_ADDRESSES[index % ETCD_ADDRESSES.length] ?? '',
     args,
+    tls,
   });
 }
 
@@ -44,10 +45,11 @@ export class Bed {
     this.clients = clients;
   }
 
-  /** Resolves when all nodes are OK, and all clients write. `clients: false` leaves smbd without them. */
+  /** Resolves when all nodes are OK, and all clients write. `clients: false` leaves smbd without them. It stops the `etcd` that it gets. */
   static async make(options = {}) {
     const starts = { python: startEtcdWithV2, fcntl: () => undefined };
-    const etcd = await (starts[options.lock] ?? (() => startEtcd([], options.etcdRelease)))();
+    const etcd =
+      options.etcd ?? (await (starts[options.lock] ?? (() => startEtcd([], options.etcdRelease)))());
     let ctdb;
     try {
       ctdb = await CtdbCluster.start({ ...options, etcd });
