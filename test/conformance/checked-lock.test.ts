@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { readCheckedLock } from '../../src/ctdb/checked-lock.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';
+import { listProcesses, unlessGone } from '../../src/process/process-table.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
@@ -20,17 +21,28 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
   async function startNode(mistakes = {}, prepare = () => undefined) {
     const name = `CHECKED${(locks += 1)}`;
     const [, lease] = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '300']));
-    const process = { pid: 1, startTicks: 1, bootId: 'boot', namespaces: '1/2' };
-    const record = formatHolder({ process, ttlMs: 300_000, refreshMs: 60_000, addresses: ['10.98.0.3'] });
+    const holder = { pid: 1, startTicks: 1, bootId: 'boot', namespaces: '1/2' };
+    const record = formatHolder({
+      process: holder,
+      ttlMs: 300_000,
+      refreshMs: 60_000,
+      addresses: ['10.98.0.3'],
+    });
     await etcd.etcdctl(['put', '--lease', lease, `/_locks/_ctdb/${name}/${lease}`, record]);
     const ctdbd = await FakeCtdbd.start({});
     const node = Object.assign(ctdbd, {
       name,
       file: join(ctdbd.base.base, 'etcd_lock_checked.json'),
       edit: (changes) => ctdbd.base.configure({ hosts: etcd.hosts, netbios_name: name, ...changes }),
-      async passCheck() {
+      /** Resolves to the answer. It ends the helper as ctdbd does, or a wrong lock would have a holder too. */
+      async check() {
         const output = ctdbd.run(['-vv']);
-        await ctdbd.until('the check has passed', () => output() === '1EOF');
+        const answer = await ctdbd.until('the helper answers', () => output()[0]);
+        const isHelper = ({ parentPid, name }) => parentPid === ctdbd.process.pid && name !== 'cat';
+        for (const { pid } of listProcesses().filter(isHelper))
+          unlessGone(() => process.kill(pid, 'SIGTERM'));
+        await ctdbd.until('the helper has exited', () => !listProcesses().some(isHelper));
+        return answer;
       },
       /** Resolves to the cause for which the fence stops the node. */
       async loseHolder() {
@@ -46,8 +58,7 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
     });
     await prepare(node);
     await node.edit(mistakes);
-    const output = node.run(['-vv']);
-    await node.until('the helper has answered', () => output()[0]);
+    await node.check();
     await node.fence();
     await node.rounds(2);
     return node;
@@ -62,15 +73,14 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
     test(`follows a corrected ${key} at a recovery`, async () => {
       await using node = await startNode({ [key]: wrong() });
       await node.edit();
-      await node.passCheck();
+      assert.equal(await node.check(), '1');
       assert.equal(await node.loseHolder(), 'fence-other-side');
     });
 
     test(`stays after an edit of ${key}, a check that fails, and a new fence`, async () => {
       await using node = await startNode();
       await node.edit({ [key]: key === 'hosts' ? wrong() : `${wrong()}2` });
-      const output = node.run();
-      assert.equal(await node.until('the helper answers', () => output()[0]), '0');
+      assert.equal(await node.check(), '0');
       const fence = await node.fence();
       process.kill(fence.pid, 'SIGKILL');
       await node.fence(fence);
@@ -83,7 +93,7 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
       base.script('testparm', `echo 'doing parameter netbios name = ${name}' >&2; echo ${name}`);
     await using node = await startNode({ netbios_name: undefined }, (one) => setName(one, 'TYPO3'));
     await setName(node, node.name);
-    await node.passCheck();
+    assert.equal(await node.check(), '1');
     await node.base.script('testparm', 'exit 1');
     assert.equal(await node.loseHolder(), 'fence-other-side');
   });
@@ -94,7 +104,7 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
     await node.until('it reads', () => node.log.includes('Fence: no-holder'));
     await node.rounds(2);
     await node.edit();
-    await node.passCheck();
+    assert.equal(await node.check(), '1');
     assert.equal(await node.loseHolder(), 'fence-other-side');
   });
 
@@ -119,14 +129,14 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
 
   test('is not that of an earlier ctdbd', async () => {
     await using node = await startNode();
-    await node.until('it is written', () => readCheckedLock(node.process.pid));
+    assert.equal((await readCheckedLock(node.process.pid)).directory, `/_locks/_ctdb/${node.name}/`);
     writeFileSync(node.file, JSON.stringify({ ctdbd: '1 1', directory: '/old/', endpoints: [] }));
     assert.equal(await readCheckedLock(node.process.pid), undefined);
   });
 
   test('fails no recovery if it cannot be written, and the log says so', async () => {
     await using node = await startNode({}, ({ file }) => mkdirSync(file));
-    await node.passCheck();
+    assert.equal(await node.check(), '1');
     await node.until('it is logged', () => node.lines('fence-failed').length > 0);
   });
 });
