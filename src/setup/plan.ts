@@ -22,7 +22,7 @@ export interface FileOptions {
   /** Only root and the user `reader` may read the file. Other files keep their owner, mode and ACL. */
   readonly isSecret?: boolean;
   readonly reader?: string;
-  /** The reader runs, and has the group with which it was started, also after groupmod(8). So the file keeps its group. */
+  /** The reader runs, and has the group with which it was started, also after groupmod(8). So the file keeps any group but root. */
   readonly isInUse?: boolean;
   /** The step lists the lines that go and come, as this function shows them. */
   readonly show?: (line: string) => string;
@@ -203,7 +203,7 @@ export class Plan {
       if (before !== undefined && !isSecret) return writeAtomically(path, content, likeOld);
       // The user may be one that an earlier step creates.
       let gid = reader === undefined ? 0 : Number(await mustRun(this.#run, 'id', '-g', reader));
-      if (isInUse && before !== undefined) gid = (await stat(path)).gid;
+      if (isInUse && before !== undefined) gid = (await stat(path)).gid || gid;
       const mode = isSecret ? (reader === undefined ? 0o600 : 0o640) : 0o644;
       return writeAtomically(path, content, { mode, owner: { uid: 0, gid } });
     };

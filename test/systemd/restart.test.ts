@@ -105,6 +105,14 @@ describe('a cluster that is well', () => {
     await fs3.until(ALL_SERVE);
   });
 
+  test("gives a running member its key back at a renewal, if the key has got root's group", async () => {
+    await fs3.run('chgrp root /etc/ctdb-etcd/member.pem');
+    await site.init('ctdb_etcd_lock init --out files');
+    await site.runOn(fs3, 'ctdb_etcd_lock join fs3.bundle');
+    assert.equal(await fs3.run('stat -c %G /etc/ctdb-etcd/member.pem'), 'ctdb-etcd\n');
+    await fs3.until(ALL_SERVE);
+  });
+
   test('is told of a member that keeps exiting, also while systemd prepares its next start', async (t) => {
     const dropIns = '/run/systemd/system/ctdb-etcd.service.d';
     t.after(async () => {
