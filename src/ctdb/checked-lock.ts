@@ -1,6 +1,6 @@
 /**
- * The lock that this node's helper found held at the end of the last recovery. That is the leader's, whatever the node's files
- * have named before or since. The helper tells it to the fence in a file beside ctdbd's socket, which outlives a fence that is
+ * The lock that this node's helper found held by a leader at the end of the last recovery, whatever the node's files have
+ * named before or since. The helper tells it to the fence in a file beside ctdbd's socket, which outlives a fence that is
  * started again. Other releases read it too: add fields, change none.
  */
 import { writeFileSync } from 'node:fs';

@@ -120,11 +120,21 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
       assert.equal(await node.loseHolder(), cause);
     });
 
-  test('is looked up again if a full disk has left the file empty', async () => {
+  test("stays if another node's check holds a wrong lock", async () => {
+    await using node = await startNode();
+    await using other = await FakeCtdbd.start({ hosts: etcd.hosts, netbios_name: 'TYPO6' });
+    const output = other.run();
+    await other.until('it holds the wrong lock', () => output() === '0');
+    await node.edit({ netbios_name: 'TYPO6' });
+    assert.equal(await node.check(), '1');
+    assert.equal((await readCheckedLock(node.process.pid)).directory, `/_locks/_ctdb/${node.name}/`);
+  });
+
+  test('is none if the name has changed, and a full disk has left the file empty', async () => {
     await using node = await startNode({ netbios_name: 'TYPO5' });
     await node.edit();
     writeFileSync(node.file, '');
-    assert.equal(await node.loseHolder(), 'fence-other-side');
+    assert.equal(await node.loseHolder(), 'fence-no-etcd');
   });
 
   test('is not that of an earlier ctdbd', async () => {

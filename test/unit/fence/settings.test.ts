@@ -40,13 +40,14 @@ for (const [what, damage] of Object.entries({
     assert.deepEqual(lockOf(await world.settings.place()), ['RIGHT', '7', 'abc']);
   });
 
-test('after a recovery whose lock is unknown, the name is looked up again until that succeeds', async () => {
+test('after a recovery whose lock is unknown, no lock is read while the file names another than before', async () => {
   const world = newSettings(fileWith());
   await world.settings.place();
-  Object.assign(world, { checked: 'incomplete', config: fileWith({ name: undefined }) });
-  await world.settings.place();
-  assert.equal(world.failures.length, 1);
+  world.checked = 'incomplete';
+  assert.equal((await world.settings.place()).directory, 'WRONG');
   world.config = fileWith({ name: 'RIGHT' });
+  assert.deepEqual([await world.settings.place(), world.failures.length], [undefined, 1]);
+  world.checked = CHECKED;
   assert.equal((await world.settings.place()).directory, 'RIGHT');
 });
 
