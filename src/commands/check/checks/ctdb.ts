@@ -97,7 +97,7 @@ export function* checkLeader(facts: Facts): Findings {
     yield problem(
       'ctdb-rival',
       `CTDB's leader is ${nodeName({ pnn: leaderWhileFree.pnn }, knownNodes)}, but the lock that this node is set up for is free: the leader uses a different lock (split brain)`,
-      'set hosts, lock_prefix and locks_dir to the same on all nodes',
+      'set hosts, netbios_name, lock_prefix and locks_dir to the same on all nodes, and restart CTDB on the leader if you have changed them there',
     );
   if (leaderWhileFree?.kind === 'none')
     yield problem(
