@@ -144,6 +144,16 @@ for (const [title, release] of [
       );
     });
 
+    test('the block changes nothing if a further mount fails', async () => {
+      await setUp('/srv/files');
+      await node.run("mkdir -p /srv/bad; echo 'none /srv/bad nosuchfs noauto 0 0' >>/etc/fstab");
+      const units = () =>
+        node.run('cd /etc/systemd/system; cat ctdb-storage.target ctdb.service.d/site.conf');
+      const earlier = await units();
+      await assert.rejects(followPage('/srv/files /srv/bad'), /dependency job/);
+      assert.equal(await units(), earlier);
+    });
+
     test('the block binds a CTDB that already runs to the mount', async () => {
       await setUp('/srv/files');
       await node.run(`systemctl stop ctdb-storage.target; rm /etc/systemd/system/ctdb.service.d/site.conf
@@ -217,6 +227,13 @@ for (const [title, release] of [
         assert.ok(status === 1 && output.includes(mount), output);
         await node.run(`${WATCH} releaseip; mount '${mount}'`);
       }
+    });
+
+    test('the watch finds a mount whose name is not ASCII, also in the locale C', async (t) => {
+      t.after(() => node.run(`rm -f ${WATCH}; umount /srv/café`));
+      await node.run('mkdir /srv/café; mount -t tmpfs none /srv/café');
+      await node.run(`export LC_ALL=C\n${blockFor('watch-mounts', '/srv/café')}`);
+      assert.equal(await node.run(`${WATCH} monitor`), '');
     });
 
     test('the watch refuses a path without storage, and changes nothing', async (t) => {
