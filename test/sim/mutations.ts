@@ -229,8 +229,8 @@ export const MUTATIONS = [
     name: 'contention leaves the lease behind',
     file: 'src/lock/lifecycle.ts',
     find: `      await release.run();
-      return EXIT.contended;`,
-    replace: `      return EXIT.contended;`,
+      if (result.kind === 'contended'`,
+    replace: `      if (result.kind === 'contended'`,
     within: 5_000,
   },
   {
