@@ -116,8 +116,7 @@ describe('ctdb_etcd_lock(8)', () => {
     const page = textOf('ctdb_etcd_lock.8');
     const section = (from, to) => page.slice(page.indexOf(from), page.indexOf(to));
     const items = (text) => [...text.matchAll(/(?<=[a-z.:] )(\d) (?=[A-Z])/g)].map((found) => found[1] ?? '');
-    const written = Object.values(ANSWER).filter((byte) => byte !== ANSWER.timeout);
-    assert.deepEqual(items(section('ANSWER BYTES', 'ENVIRONMENT')), written);
+    assert.deepEqual(items(section('ANSWER BYTES', 'ENVIRONMENT')), Object.values(ANSWER));
     assert.deepEqual(items(section('EXIT STATUS', 'SIGNALS')), Object.values(EXIT).map(String));
   });
 });
