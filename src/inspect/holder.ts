@@ -19,20 +19,25 @@ const ELECTION_S = 5;
 
 /**
  * Reads the lock. Where CTDB runs, its leader holds the lock, except for the seconds of an election. So a lock that is free
- * there is read again, once a second.
+ * there is read again, once a second. So is one that a node's check of the lock may have taken for a moment.
  */
 export async function inspectHolder(lock: Lock, { clock, host, run }: System): Promise<HolderFacts> {
   let leader: CtdbLeader | undefined;
+  let lastKey: string | undefined;
   for (let reads = 1; ; reads += 1) {
     const view = await viewLock(lock.directory, lock.members, clock.now() + COMMAND_TIMEOUT_MS).catch(
       catchEtcdError,
     );
     if (view instanceof EtcdError) return { viewFailure: await explain(view, lock) };
-    if (view.contenders.length > 0) return { view, isHolderDead: isHolderDead(view, host) };
+    const [holder] = view.contenders;
+    const facts = { view, isHolderDead: isHolderDead(view, host) };
+    // Only a leader records addresses, and only from 1.2.0 on. Any other holder has to be there twice.
+    if (holder && (holder.record?.addresses !== undefined || holder.key === lastKey)) return facts;
+    lastKey = holder?.key;
     // CTDB has taken 3 s to say that it has none.
-    if (reads > ELECTION_S || leader?.kind === 'none') return { view, leaderWhileFree: leader };
+    if (reads > ELECTION_S || leader?.kind === 'none') return { ...facts, leaderWhileFree: leader };
     leader = await ctdbLeader(run);
-    if (leader.kind === 'silent') return { view };
+    if (leader.kind === 'silent') return facts;
     await sleepUntil(clock, clock.now() + 1_000, new AbortController().signal);
   }
 }

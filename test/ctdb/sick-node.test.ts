@@ -98,6 +98,26 @@ stage('check, with the bare lock string', { ...WITHOUT_SMBD, lockArguments: '' }
     await trial.end();
   });
 
+  scene(
+    "tells of a leader with another name, while the others' checks take their free lock",
+    async (trial) => {
+      const { ctdb, leader, others } = trial;
+      await trial.untilReadyToRecover();
+      for (const node of others) await appendFile(fileOf(node, 'etcd'), 'netbios_name = OTHER\n');
+      await tell(leader, 'recover');
+      await trial.awaitLine(/Daemon able to take recovery lock/, others);
+      const reports = [];
+      for (let round = 0; round < 5; round += 1)
+        reports.push(...(await Promise.all(others.map((node) => node.run(HELPER, ['check', '--brief'])))));
+      for (const node of others) await writeFile(fileOf(node, 'etcd'), node.plan.etcdConfig);
+      await untilAll(ctdb, false);
+      assert.deepEqual(
+        reports.filter(({ stdout }) => !stdout.includes('ctdb-rival')),
+        [],
+      );
+    },
+  );
+
   for (const sickness of ['a typo', 'a firewall'])
     scene(
       `tells on all nodes that ${sickness} fails the recoveries, until CTDB stops there`,

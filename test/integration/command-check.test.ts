@@ -178,6 +178,21 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     assert.deepEqual([verdictsOf(json, 'ctdb-rival'), verdictsOf(json, 'holder-ttl')], [[], ['warning']]);
   });
 
+  test("other nodes' checks of the lock, which take it in turn, do not hide a leader with another lock", async () => {
+    await using bench = await LockBench.make(cluster);
+    const node = await CheckedNode.make({ ...ON(cluster), netbios_name: bench.name });
+    await node.write('ctdb.conf', `[cluster]\n cluster lock = !${HELPER}\n`);
+    let holder = await bench.hold();
+    node.programs.ctdb = async (args) => {
+      if (args.includes('leader')) {
+        await holder.release();
+        holder = await bench.hold();
+      }
+      return args.includes('getreclock') ? `!${HELPER}\n` : '0\n';
+    };
+    assert.deepEqual(verdictsOf(await check(node), 'ctdb-rival'), ['problem']);
+  });
+
   test('a mistake in ctdb.conf is found while etcd is down', async () => {
     const node = await CheckedNode.make({ hosts: '127.0.0.1:1', netbios_name: 'CHECK' });
     await node.write('ctdb.conf', `[cluster]\n cluster lock = ${HELPER}\n`);

@@ -39,12 +39,10 @@ export class CheckedNode {
       {
         clock: makeRealClock(),
         host: { hostName: 'node1', isDead: () => false },
-        run: (name, args) => {
+        run: async (name, args) => {
           const said = this.programs[name];
-          const stdout = typeof said === 'function' ? said(args) : said;
-          return Promise.resolve(
-            stdout === undefined ? { kind: 'missing' } : { kind: 'exited', code: 0, stdout, stderr: '' },
-          );
+          const stdout = typeof said === 'function' ? await said(args) : said;
+          return stdout === undefined ? { kind: 'missing' } : { kind: 'exited', code: 0, stdout, stderr: '' };
         },
         env: { CTDB_BASE: this.base, SMB_CONF_PATH: join(this.base, 'smb.conf') },
         out,
