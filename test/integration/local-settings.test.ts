@@ -67,7 +67,7 @@ describe('local.env', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     }
   });
 
-  test('gets the name that suits the etcd, and keeps its link and a last line without a newline', async () => {
+  test('gets the name that suits the etcd, and keeps its link, a value of its own, and a last line without a newline', async () => {
     using node = await memberWith('3.5.32');
     const linesAfter = async (block) => (await node.run(`${block}\ncat /run/own`)).match(/.+/g);
     await node.run(`${REMOVE}ln -s /run/own ${LOCAL}`);
@@ -78,6 +78,8 @@ describe('local.env', { skip: process.getuid() !== 0 && 'needs root' }, () => {
       await node.run(`printf A=1 >/run/own; ${joinWith(version)}`);
       assert.deepEqual(await linesAfter(ADD), ['A=1', `${name}=true`]);
       assert.deepEqual(await linesAfter(`${ADD}\n${REMOVE}`), ['A=1']);
+      await node.run(`echo ${name}=false >/run/own`);
+      assert.deepEqual(await linesAfter(ADD), [`${name}=false`]);
     }
   });
 });
