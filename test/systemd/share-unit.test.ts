@@ -144,13 +144,19 @@ for (const [title, release] of [
       );
     });
 
-    test('the block changes nothing if a further mount fails', async () => {
+    test('the block changes nothing if a further mount fails, or a unit would misread its path', async () => {
       await setUp('/srv/files');
       await node.run("mkdir -p /srv/bad; echo 'none /srv/bad nosuchfs noauto 0 0' >>/etc/fstab");
       const units = () =>
         node.run('cd /etc/systemd/system; cat ctdb-storage.target ctdb.service.d/site.conf');
       const earlier = await units();
       await assert.rejects(followPage('/srv/files /srv/bad'), /dependency job/);
+      // In octal: the three quotes, the backslash, % and $.
+      for (const code of ['047', '042', '140', '134', '045', '044']) {
+        const path = `"$(printf '/srv/odd\\${code}n')"`;
+        await node.run(`mkdir ${path}`);
+        assert.match(await paste('share-unit', path), /^Use paths without/);
+      }
       assert.equal(await units(), earlier);
     });
 
