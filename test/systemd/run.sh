@@ -22,6 +22,7 @@ done
 
 test/systemd/setup.sh
 if [ -z "${DEB-}" ]; then
+  unset DEB
   test/setup.sh
   npm run --silent package -- --no-build --deb
 fi
