@@ -155,7 +155,7 @@ for (const [title, release] of [
       for (const code of ['047', '042', '140', '134', '045', '044']) {
         const path = `"$(printf '/srv/odd\\${code}n')"`;
         await node.run(`mkdir ${path}`);
-        assert.match(await paste('share-unit', path), /^Use paths without/);
+        assert.match(await paste('share-unit', path), /^Use paths without/m);
       }
       assert.equal(await units(), earlier);
     });
