@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { readCheckedLock } from '../../src/ctdb/checked-lock.ts';
+import { THIS_NODE } from '../../src/ctdb/socket/packet.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';
 import { listProcesses, unlessGone } from '../../src/process/process-table.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
@@ -17,8 +18,8 @@ let locks = 0;
 void describe('the lock that the fence reads [real time]', { concurrency: 2 }, () => {
   const [etcd, otherEtcd] = [EtcdCluster.forSuite(), EtcdCluster.forSuite()];
 
-  /** A node whose fence has started with these mistakes in its file. */
-  async function startNode(mistakes = {}, prepare = () => undefined) {
+  /** A new lock, held by the leader at this address. */
+  async function lockHeldAt(address) {
     const name = `CHECKED${(locks += 1)}`;
     const [, lease] = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '300']));
     const holder = { pid: 1, startTicks: 1, bootId: 'boot', namespaces: '1/2' };
@@ -26,9 +27,15 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
       process: holder,
       ttlMs: 300_000,
       refreshMs: 60_000,
-      addresses: ['10.98.0.3'],
+      addresses: [address],
     });
     await etcd.etcdctl(['put', '--lease', lease, `/_locks/_ctdb/${name}/${lease}`, record]);
+    return { name, lease };
+  }
+
+  /** A node whose fence has started with these mistakes in its file. */
+  async function startNode(mistakes = {}, prepare = () => undefined) {
+    const { name, lease } = await lockHeldAt('10.98.0.3');
     const ctdbd = await FakeCtdbd.start({});
     const node = Object.assign(ctdbd, {
       name,
@@ -126,6 +133,22 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
     const output = other.run();
     await other.until('it holds the wrong lock', () => output() === '0');
     await node.edit({ netbios_name: 'TYPO6' });
+    assert.equal(await node.check(), '1');
+    assert.equal((await readCheckedLock(node.process.pid)).directory, `/_locks/_ctdb/${node.name}/`);
+  });
+
+  test("stays if another cluster's leader holds a wrong lock, and the log says so", async () => {
+    await using node = await startNode();
+    await node.edit({ netbios_name: (await lockHeldAt('192.0.2.1')).name });
+    assert.equal(await node.check(), '1');
+    assert.equal((await readCheckedLock(node.process.pid)).directory, `/_locks/_ctdb/${node.name}/`);
+    await node.until('it is logged', () => node.lines('fence-failed').length > 0);
+  });
+
+  test('follows a corrected name also if ctdbd does not tell its nodes', async () => {
+    await using node = await startNode({ netbios_name: 'TYPO7' });
+    await node.edit();
+    node.set({ silent: [THIS_NODE] });
     assert.equal(await node.check(), '1');
     assert.equal((await readCheckedLock(node.process.pid)).directory, `/_locks/_ctdb/${node.name}/`);
   });
