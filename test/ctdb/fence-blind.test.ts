@@ -9,6 +9,7 @@ import { HELPER } from './support/cluster.ts';
 import { SECOND_PORT, sendSignal } from './support/node.ts';
 
 const PATIENCE = { withinMs: 60_000, everyMs: 250 };
+const REPORT = '/run/ctdb/etcd_fence.json';
 
 // What systemd does for a socket unit with Accept=yes.
 const SOCKET_UNIT = `import socket, subprocess
@@ -40,6 +41,8 @@ void describe('whether the fence would find the sessions', () => {
 
   const output = async (...args) => (await node.run(HELPER, args, 60_000)).stdout;
   const warns = async () => (await output('check', '--json')).includes('"fence-blind"');
+  const pluginWarns = async () =>
+    (await output('check', '--plugin', '--timeout', '50')).includes('[fence-blind]');
   const metric = async () =>
     /^ctdb_etcd_lock_fence_blind (\d)/m.exec(await output('status', '--openmetrics'))?.[1];
   const lines = () => node.log.grep(/\[fence-blind]$/).length;
@@ -62,10 +65,9 @@ void describe('whether the fence would find the sessions', () => {
         assert.equal(await warns(), isBlind);
         if (isBlind) await waitFor('the fence says so', () => lines() > before, { withinMs: 90_000 });
         assert.equal(await metric(), isBlind ? '1' : '0');
-        assert.equal(
-          (await output('check', '--plugin', '--timeout', '50')).includes('[fence-blind]'),
-          isBlind,
-        );
+        // The line has room for few findings, and a slow moment of etcd adds some.
+        if (isBlind) await waitFor('the plugin says so', pluginWarns, PATIENCE);
+        else assert.equal(await pluginWarns(), false);
         assert.equal(lines() - before, Number(isBlind));
       } finally {
         server.stdin.end();
@@ -73,7 +75,9 @@ void describe('whether the fence would find the sessions', () => {
       }
     }
     await restartFence();
-    await waitFor('the warning has ended', async () => (await metric()) === '0', PATIENCE);
+    // Not by `status`: if its connection ends as the next server starts, the fence counts as many sockets as before.
+    const report = async () => JSON.parse((await node.run('cat', [REPORT])).stdout);
+    await waitFor('the warning has ended', async () => (await report()).sight.blind === undefined, PATIENCE);
   }
 
   // Runs it until the test closes its input.
