@@ -133,11 +133,14 @@ for (const release of CTDB_RELEASES) {
     // A check that hangs: the monitor event goes on, says so, and starts no second one.
     from = node.log.end;
     setOptions(node, { INTERVAL: 6 });
-    // By its name: for a moment it is still setsid.
+    // By its name: for a moment it is still setsid. The runtime renames it during its start.
     const checks = () =>
       node
         .processes()
-        .filter(({ command, title }) => title === 'ctdb_etcd_lock' && command.includes('check --plugin'))
+        .filter(
+          ({ command, title }) =>
+            /^(ctdb_etcd_lock|MainThread)$/.test(title) && command.includes('check --plugin'),
+        )
         .map(({ pid }) => pid);
     // One that has printed its result is not missed by the script, so it goes on.
     const stopCheck = () => {
