@@ -44,8 +44,7 @@ async function firstNodeHolds(world) {
 }
 
 /** The others contend; the holder, which was cut off at `cutAtMs`, must let go before one of them takes the lock. */
-async function expectHandOver(world, holder, withinMs) {
-  const claim = holder.held?.claim;
+async function expectHandOver(world, holder, withinMs, claim = holder.held?.claim) {
   const cutAtMs = monotonicMs();
   for (const node of world.nodes) if (node !== holder) node.contend();
   const taken = () => world.nodes.some((node) => node !== holder && node.held !== undefined);
@@ -106,6 +105,8 @@ export const PROOF_SCENARIOS = [
       const holder = await firstNodeHolds(world);
       await world.network.cutBoth([holder.host], ['m2', 'm3']);
       world.expect('a renewal through the raft leader', await renewsWithin(holder, 5_000));
+      // Without a further renewal, it can end before the holder is cut off.
+      const { claim } = holder.held;
       const renewedAtMs = monotonicMs();
       const renewedBefore = await leasesRenewedBy(old);
       old.freeze();
@@ -129,7 +130,7 @@ export const PROOF_SCENARIOS = [
       world.note(renewed ? 'a renewal was proven' : 'no renewal was proven');
       world.figures['renewals'] = renewed ? 1 : 0;
       await world.network.cutBoth([holder.host], ['m1']);
-      await expectHandOver(world, holder, 2 * world.ttlMs);
+      await expectHandOver(world, holder, 2 * world.ttlMs, claim);
       await world.network.mendBoth([holder.host], MEMBERS);
       excused();
       await world.expectKept('all is mended', 3_000);
