@@ -39,8 +39,9 @@ for (const [title, release] of [
       node.until('systemctl is-active ctdb; ctdb runstate first_recovery startup running');
 
     async function setUp(path, mountPoint = path) {
-      await node.run(`systemctl stop ctdb 'ctdb-storage*' 'srv-*.mount'
-        touch /storage-is-up; mkdir -p ${mountPoint}
+      // The pattern can match a mount that has just gone, and systemctl then fails.
+      await node.until("systemctl stop ctdb 'ctdb-storage*' 'srv-*.mount'");
+      await node.run(`touch /storage-is-up; mkdir -p ${mountPoint}
         echo 'none ${mountPoint} storage _netdev 0 0' >/etc/fstab`);
       await node.run(`mount ${mountPoint}; mkdir -p ${path}`);
       await followPage(path);
