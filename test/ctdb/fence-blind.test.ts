@@ -7,6 +7,7 @@ import { waitFor } from '../support/wait.ts';
 import { Bed } from './support/bed.ts';
 import { HELPER } from './support/cluster.ts';
 import { SECOND_PORT, sendSignal } from './support/node.ts';
+import { asJoined } from './support/sickness.ts';
 
 const PATIENCE = { withinMs: 60_000, everyMs: 250 };
 const REPORT = '/run/ctdb/etcd_fence.json';
@@ -31,7 +32,8 @@ void describe('whether the fence would find the sessions', () => {
   let bed, node;
 
   before(async () => {
-    bed = await Bed.make({ nodes: 1, lockArguments: '--name FSCLUSTER' });
+    // The plugin's line has no room for both this warning and that about a short lock string.
+    bed = await Bed.make(await asJoined({ nodes: 1 }));
     node = bed.ctdb.node(0);
     const onlySecondPort = `echo "$(sed 's/ports = 445/ports =/' $0)" >$0`;
     assert.equal((await node.run('sh', ['-ec', onlySecondPort, '/etc/samba/smb.conf'])).status, 0);
@@ -65,9 +67,7 @@ void describe('whether the fence would find the sessions', () => {
         assert.equal(await warns(), isBlind);
         if (isBlind) await waitFor('the fence says so', () => lines() > before, { withinMs: 90_000 });
         assert.equal(await metric(), isBlind ? '1' : '0');
-        // The line has room for few findings, and a slow moment of etcd adds some.
-        if (isBlind) await waitFor('the plugin says so', pluginWarns, PATIENCE);
-        else assert.equal(await pluginWarns(), false);
+        assert.equal(await pluginWarns(), isBlind);
         assert.equal(lines() - before, Number(isBlind));
       } finally {
         server.stdin.end();
