@@ -7,7 +7,6 @@ import { waitFor } from '../support/wait.ts';
 import { Bed } from './support/bed.ts';
 import { HELPER } from './support/cluster.ts';
 import { SECOND_PORT, sendSignal } from './support/node.ts';
-import { asJoined } from './support/sickness.ts';
 
 const PATIENCE = { withinMs: 60_000, everyMs: 250 };
 const REPORT = '/run/ctdb/etcd_fence.json';
@@ -32,8 +31,7 @@ void describe('whether the fence would find the sessions', () => {
   let bed, node;
 
   before(async () => {
-    // The plugin's line has no room for both this warning and that about a short lock string.
-    bed = await Bed.make(await asJoined({ nodes: 1 }));
+    bed = await Bed.make({ nodes: 1, lockArguments: '--name FSCLUSTER' });
     node = bed.ctdb.node(0);
     const onlySecondPort = `echo "$(sed 's/ports = 445/ports =/' $0)" >$0`;
     assert.equal((await node.run('sh', ['-ec', onlySecondPort, '/etc/samba/smb.conf'])).status, 0);

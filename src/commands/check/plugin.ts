@@ -50,14 +50,16 @@ export function pluginResult(
 
 // The event script has to see these, however much else is wrong.
 const FIRST = ['ctdb-fenced', 'ctdb-recovery-fails'];
+// These stay until CTDB is stopped on all nodes, or etcd is upgraded, and must not take the room of what is new.
+const LAST = ['ctdb-identity', 'version-bug'];
 
 /**
- * Those of `FIRST`, then the texts of problems, then of warnings, those about bugs of etcd last: they stay until etcd
- * is upgraded, and must not take the room of what is new. Without any, the text names the holder of the lock, and the fence.
+ * Those of `FIRST`, then the texts of problems, then of warnings, then those of `LAST`.
+ * Without any, the text names the holder of the lock, and the fence.
  */
 function textsOf(findings: readonly Finding[], facts: Facts): string[] {
   const rank = ({ verdict, id }: Finding): number =>
-    FIRST.includes(id) ? -1 : ['problem', 'warning'].indexOf(verdict) + (id === 'version-bug' ? 1 : 0);
+    FIRST.includes(id) ? -1 : ['problem', 'warning'].indexOf(verdict) + LAST.indexOf(id) + 1;
   const urgent = findings.filter(needsAction).toSorted((a, b) => rank(a) - rank(b));
   if (urgent.length === 0)
     return [
