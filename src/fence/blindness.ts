@@ -7,7 +7,7 @@ import type { Diagnostic } from '../base/diagnostic.ts';
 import { errorText } from '../base/errors.ts';
 import { outputOf } from '../ctdb/tool/run.ts';
 import { hasExited, listProcesses, openFilesOf } from '../process/process-table.ts';
-import { tcpCountsOf, type TcpListener, tcpListenersOf } from '../process/tcp-listeners.ts';
+import { type TcpListener, tcpListenersOf } from '../process/tcp-listeners.ts';
 import { findSmbd } from './smbd.ts';
 
 export interface Sight {
@@ -15,6 +15,8 @@ export interface Sight {
   readonly listenerPid?: number;
   /** Why a stop would miss sessions, as a clause. Both are undefined on a node without smbd. */
   readonly blind?: string;
+  /** testparm has not told the ports in time. */
+  readonly isUnsure?: true;
 }
 
 export interface SightTools {
@@ -45,15 +47,6 @@ const CONFIRM_MS = 1_000;
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 60_000;
 
-// The number of sockets stays the same if a connection ends while smbd starts. So now and then the listeners are read anyway.
-const LOOKS_PER_READING = 15;
-
-/** 445 is always among them: a socket unit has ports of its own, and ctdbd's container may have no smb.conf. */
-async function findSmbPorts(run: RunCommand): Promise<number[]> {
-  const ports = outputOf(await run('testparm', ['-s', '--parameter-name=smb ports'], TESTPARM_MS));
-  return [SMB_PORT, ...(ports?.match(/\b\d+\b/g) ?? []).map(Number)];
-}
-
 /** @throws when this process may not look */
 function listensOn(pid: number, listeners: readonly TcpListener[]): boolean {
   return openFilesOf(pid).some(({ target }) => listeners.some((one) => one.target === target));
@@ -79,9 +72,11 @@ async function look(ctdbdPid: number, run: RunCommand): Promise<Sight> {
     // SELinux hides other processes also on a node without smbd.
     hidden = errorText(error);
   }
-  const ports = await findSmbPorts(run);
+  const told = await run('testparm', ['-s', '--parameter-name=smb ports'], TESTPARM_MS);
+  // Always 445: a socket unit has ports of its own, and ctdbd's container may have no smb.conf.
+  const ports = [SMB_PORT, ...(outputOf(told)?.match(/\b\d+\b/g) ?? []).map(Number)];
   const port = listening.find((one) => ports.includes(one.port))?.port;
-  if (port === undefined) return {};
+  if (port === undefined) return told.kind === 'timeout' ? { isUnsure: true } : {};
   return { blind: hidden ?? `port ${port} is open, and it sees no smbd of this ctdbd that listens` };
 }
 
@@ -106,31 +101,22 @@ export async function watchSight(
   onChange: (blind: string | undefined) => void,
 ): Promise<void> {
   let sight: Sight | undefined;
-  const seen = new Map<'counts' | 'listeners', string>();
-  const differs = (what: 'counts' | 'listeners', now: string): boolean => {
-    const isNew = seen.get(what) !== now;
-    seen.set(what, now);
-    return isNew;
-  };
-  const mayHaveChanged = (nth: number): boolean => {
+  let listeners: string | undefined;
+  const mayHaveChanged = (): boolean => {
     if (sight?.listenerPid !== undefined) return hasExited(sight.listenerPid);
-    // An smbd that replaces another leaves the counts as they were, so they are used only on a node without smbd.
-    if (sight?.blind !== undefined) seen.delete('counts');
-    return (
-      differs('counts', `${tcpCountsOf(ctdbdPid)} ${Math.floor(nth / LOOKS_PER_READING)}`) &&
-      differs('listeners', JSON.stringify(tcpListenersOf(ctdbdPid)))
-    );
+    const before = listeners;
+    listeners = JSON.stringify(tcpListenersOf(ctdbdPid));
+    return listeners !== before || sight?.isUnsure === true;
   };
   for (let nth = 0; ; nth += 1) {
     await tools.sleep(Math.min(FIRST_PAUSE_MS * 2 ** nth, LONGEST_PAUSE_MS));
     if (hasExited(ctdbdPid)) return;
     const before = sight;
     try {
-      if (!mayHaveChanged(nth)) continue;
-      seen.delete('counts');
+      if (!mayHaveChanged()) continue;
       sight = await findSight(ctdbdPid, tools);
     } catch (error) {
-      seen.clear();
+      listeners = undefined;
       sight = { blind: errorText(error) };
     }
     if (before === undefined || before.blind !== sight.blind) onChange(sight.blind);

@@ -1,5 +1,5 @@
 /** The TCP sockets that listen in the network namespace of a process. */
-import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { unlessGone } from './process-table.ts';
 
 export interface TcpListener {
@@ -40,14 +40,4 @@ function readTable(path: string): TcpListener[] {
  */
 export function tcpListenersOf(pid: number): TcpListener[] {
   return ['tcp', 'tcp6'].flatMap((name) => unlessGone(() => readTable(`/proc/${pid}/net/${name}`)) ?? []);
-}
-
-/**
- * The numbers of TCP sockets that listen or are connected, which cost a hundredth of that.
- * @throws when this process may not look
- */
-export function tcpCountsOf(pid: number): string {
-  const read = (name: string): string =>
-    unlessGone(() => readFileSync(`/proc/${pid}/net/${name}`, 'latin1')) ?? '';
-  return ['sockstat', 'sockstat6'].map((name) => /^TCP6?: inuse (\d+)/m.exec(read(name))?.[1]).join();
 }

@@ -9,7 +9,6 @@ import { HELPER } from './support/cluster.ts';
 import { SECOND_PORT, sendSignal } from './support/node.ts';
 
 const PATIENCE = { withinMs: 60_000, everyMs: 250 };
-const REPORT = '/run/ctdb/etcd_fence.json';
 
 // What systemd does for a socket unit with Accept=yes.
 const SOCKET_UNIT = `import socket, subprocess
@@ -73,9 +72,7 @@ void describe('whether the fence would find the sessions', () => {
       }
     }
     await restartFence();
-    // Not by `status`: if its connection ends as the next server starts, the fence counts as many sockets as before.
-    const report = async () => JSON.parse((await node.run('cat', [REPORT])).stdout);
-    await waitFor('the warning has ended', async () => (await report()).sight.blind === undefined, PATIENCE);
+    await waitFor('the warning has ended', async () => (await metric()) === '0', PATIENCE);
   }
 
   // Runs it until the test closes its input.

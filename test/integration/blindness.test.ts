@@ -56,6 +56,41 @@ test('the fence searches only when other sockets listen, and tells each change o
   ]);
 });
 
+/** Whether the fence ends up blind, if one of these steps happens in each of its pauses. */
+async function isBlindAfter(node, ...steps) {
+  const all = [...steps, ...Array(3).fill(() => undefined), node.exit];
+  let last;
+  const tools = { run: () => node.run(), sleep: async () => all.shift()() };
+  await watchSight(node.pid, tools, (blind) => (last = blind));
+  return last !== undefined;
+}
+
+test('a port is noticed at the next look, also if another socket has closed meanwhile', ROOT, async () => {
+  using node = await startNode();
+  const swap = () => node.toggle(22).then(() => node.toggle(445));
+  assert.ok(
+    await isBlindAfter(
+      node,
+      () => node.toggle(22),
+      () => undefined,
+      swap,
+    ),
+  );
+});
+
+test('a testparm that has hung is asked again', ROOT, async () => {
+  using node = await startNode();
+  const { run } = node;
+  node.run = async () => ({ kind: 'timeout' });
+  assert.ok(
+    await isBlindAfter(
+      node,
+      () => node.toggle(4455),
+      () => (node.run = run),
+    ),
+  );
+});
+
 test('a port that is about to close is no alarm', ROOT, async () => {
   using node = await startNode();
   await node.toggle(445);
