@@ -16,14 +16,28 @@ export interface CheckedLock {
   readonly endpoints: readonly Endpoint[];
 }
 
+/**
+ * - `foreign`: the only leader's lock that a helper has found was that of another cluster.
+ * - `incomplete`: a helper has checked a lock, and could not write which.
+ * - undefined: no news, so what the fence knows still holds. The file cannot be read then, or the helpers of this ctdbd have
+ *   written none, as up to release 1.7.0.
+ */
+export type CheckResult = CheckedLock | 'foreign' | 'incomplete' | undefined;
+
 const FILE = 'etcd_lock_checked.json';
 const LARGEST_BYTES = 65_536;
 
-/** It writes in place, so a full disk leaves an empty file, and not the lock of an earlier recovery. Never throws. */
-export function writeCheckedLock(ctdbdPid: number, lock: CheckedLock, log: Pick<Log, 'error'>): void {
+/** It writes in place, so a full disk leaves an empty file, and not the lock of an earlier recovery. Never rejects. */
+export async function writeCheckedLock(
+  ctdbdPid: number,
+  lock: CheckedLock | 'foreign',
+  log: Pick<Log, 'error'>,
+): Promise<void> {
+  // A wrong edit must not take the right lock from the fence.
+  if (lock === 'foreign' && typeof (await readCheckedLock(ctdbdPid)) === 'object') return;
   try {
     const { path, ctdbd } = besideSocket(ctdbdPid, FILE);
-    writeFileSync(path, JSON.stringify({ ctdbd, ...lock }));
+    writeFileSync(path, JSON.stringify({ ctdbd, ...(lock === 'foreign' ? { isForeign: true } : lock) }));
   } catch (error) {
     log.error(
       'fence-failed',
@@ -32,16 +46,14 @@ export function writeCheckedLock(ctdbdPid: number, lock: CheckedLock, log: Pick<
   }
 }
 
-/**
- * Never rejects. `incomplete`: a helper has checked a lock, and could not write which. Undefined: no news, so what the fence
- * knows still holds. The file cannot be read then, or the helpers of this ctdbd have written none, as up to release 1.7.0.
- */
-export async function readCheckedLock(ctdbdPid: number): Promise<CheckedLock | 'incomplete' | undefined> {
+/** Never rejects. */
+export async function readCheckedLock(ctdbdPid: number): Promise<CheckResult> {
   try {
     const { path, ctdbd } = besideSocket(ctdbdPid, FILE);
     const { bytes } = await readFileInTime(path, LARGEST_BYTES);
-    const noted = JSON.parse(bytes.toString()) as CheckedLock & { ctdbd: string };
-    return noted.ctdbd === ctdbd ? noted : undefined;
+    const noted = JSON.parse(bytes.toString()) as CheckedLock & { ctdbd: string; isForeign?: true };
+    if (noted.ctdbd !== ctdbd) return undefined;
+    return noted.isForeign ? 'foreign' : noted;
   } catch (error) {
     return error instanceof SyntaxError ? 'incomplete' : undefined;
   }

@@ -145,6 +145,18 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
     await node.until('it is logged', () => node.lines('fence-failed').length > 0);
   });
 
+  test("is none after a start with another cluster's name", async () => {
+    await using node = await startNode({ netbios_name: (await lockHeldAt('192.0.2.1')).name });
+    assert.equal(await node.loseHolder(), 'fence-no-etcd');
+  });
+
+  test("follows the correction of another cluster's name", async () => {
+    await using node = await startNode({ netbios_name: (await lockHeldAt('192.0.2.1')).name });
+    await node.edit();
+    assert.equal(await node.check(), '1');
+    assert.equal(await node.loseHolder(), 'fence-other-side');
+  });
+
   test('follows a corrected name also if ctdbd does not tell its nodes', async () => {
     await using node = await startNode({ netbios_name: 'TYPO7' });
     await node.edit();

@@ -51,6 +51,15 @@ test('after a recovery whose lock is unknown, no lock is read while the file nam
   assert.equal((await world.settings.place()).directory, 'RIGHT');
 });
 
+test("a watch of another cluster's lock ends at a recovery, also if the file hangs", async () => {
+  const world = newSettings(fileWith());
+  const place = await world.settings.place();
+  Object.assign(world, { checked: 'foreign', load: never });
+  world.settings.isOutdated(place);
+  await world.clock.advance(STEP_MS);
+  assert.equal(world.settings.isOutdated(place), true);
+});
+
 test('allow_reconnect = no does not keep the fence from a new first member', async () => {
   for (const endpoints of [CHECKED.endpoints, ['b', 'a'], ['c']]) {
     const world = newSettings(fileWith({ useOtherMembers: false, endpoints }));
