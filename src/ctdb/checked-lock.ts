@@ -14,10 +14,12 @@ export interface CheckedLock {
   readonly directory: string;
   readonly clusterId: string | undefined;
   readonly endpoints: readonly Endpoint[];
+  /** Its holder is no node of this cluster. */
+  readonly isForeign: boolean;
 }
 
 /**
- * - `foreign`: the only leader's lock that a helper has found was that of another cluster.
+ * - `foreign`: the last check has found another cluster's lock, and no other one is known.
  * - `incomplete`: a helper has checked a lock, and could not write which.
  * - undefined: no news, so what the fence knows still holds. The file cannot be read then, or the helpers of this ctdbd have
  *   written none, as up to release 1.7.0.
@@ -30,14 +32,16 @@ const LARGEST_BYTES = 65_536;
 /** It writes in place, so a full disk leaves an empty file, and not the lock of an earlier recovery. Never rejects. */
 export async function writeCheckedLock(
   ctdbdPid: number,
-  lock: CheckedLock | 'foreign',
+  lock: CheckedLock,
   log: Pick<Log, 'error'>,
 ): Promise<void> {
   // A wrong edit must not take the right lock from the fence.
-  if (lock === 'foreign' && typeof (await readCheckedLock(ctdbdPid)) === 'object') return;
+  const known = lock.isForeign && (await readCheckedLock(ctdbdPid));
+  if (typeof known === 'object' && (known.directory !== lock.directory || known.clusterId !== lock.clusterId))
+    return;
   try {
     const { path, ctdbd } = besideSocket(ctdbdPid, FILE);
-    writeFileSync(path, JSON.stringify({ ctdbd, ...(lock === 'foreign' ? { isForeign: true } : lock) }));
+    writeFileSync(path, JSON.stringify({ ctdbd, ...lock }));
   } catch (error) {
     log.error(
       'fence-failed',
@@ -51,7 +55,7 @@ export async function readCheckedLock(ctdbdPid: number): Promise<CheckResult> {
   try {
     const { path, ctdbd } = besideSocket(ctdbdPid, FILE);
     const { bytes } = await readFileInTime(path, LARGEST_BYTES);
-    const noted = JSON.parse(bytes.toString()) as CheckedLock & { ctdbd: string; isForeign?: true };
+    const noted = JSON.parse(bytes.toString()) as CheckedLock & { ctdbd: string };
     if (noted.ctdbd !== ctdbd) return undefined;
     return noted.isForeign ? 'foreign' : noted;
   } catch (error) {

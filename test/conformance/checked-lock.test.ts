@@ -150,6 +150,16 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
     assert.equal(await node.loseHolder(), 'fence-no-etcd');
   });
 
+  test("is not another cluster's for good, because ctdbd was silent once", async () => {
+    await using node = await startNode();
+    await node.edit({ netbios_name: (await lockHeldAt('192.0.2.1')).name });
+    for (const silent of [[THIS_NODE], []]) {
+      node.set({ silent });
+      assert.equal(await node.check(), '1');
+    }
+    assert.equal(await readCheckedLock(node.process.pid), 'foreign');
+  });
+
   test("follows the correction of another cluster's name", async () => {
     await using node = await startNode({ netbios_name: (await lockHeldAt('192.0.2.1')).name });
     await node.edit();
