@@ -74,7 +74,7 @@ Options:
 ${optionList(undefined)}
 
 Answers: 0 the lock is held, 1 another node holds it, 3 an error; one line on
-standard error then says what to do.
+standard error then says what to do. 2 is an error that lets a recovery go on.
 `;
 }
 
