@@ -40,6 +40,9 @@ export function asEtcdError(error: unknown, endpoint: string): EtcdError {
   return new EtcdError('unknown', endpoint, text);
 }
 
+// An attempt that the deadline ends so soon says nothing of its member.
+const NO_TIME_MS = 50;
+
 /**
  * The error for an attempt without an answer.
  * @param silentMs how long the attempt lasted
@@ -69,7 +72,9 @@ export function silence(endpoint: string, silentMs: number, obstacle?: Obstacle)
         'timeout',
         endpoint,
         `no answer ${within}`,
-        'check the member, its disk, the network and the firewalls',
+        silentMs < NO_TIME_MS
+          ? 'the time was used up before this request, so check the load of this host and of etcd'
+          : 'check the member, its disk, the network and the firewalls',
       );
   }
 }

@@ -154,6 +154,15 @@ void describe('check --plugin, on three members', () => {
     }
   });
 
+  test('counts no members if its time ends before it has asked them', async () => {
+    await using bench = await LockBench.make(cluster, { ...ACCEPTED, netbios_name: undefined });
+    await bench.script('testparm', 'exec /bin/sleep 5');
+    const { status, text } = await plugin(bench, '--timeout', '1');
+    assert.equal(status, 3);
+    assert.match(text, /testparm/);
+    assert.doesNotMatch(text, /members answer/);
+  });
+
   test('keeps its time limit, and says that it did not get to an end [real time]', async () => {
     const silent = createServer(() => undefined);
     await new Promise((resolve) => silent.listen(0, '127.0.0.1', resolve));

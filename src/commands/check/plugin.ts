@@ -64,7 +64,9 @@ function textsOf(findings: readonly Finding[], facts: Facts): string[] {
   if (urgent.length === 0)
     return [
       holderText(facts),
-      `${facts.probes?.length ?? 0} of ${facts.endpoints?.length ?? 0} members answer`,
+      facts.endpoints === undefined
+        ? 'etcd was not asked yet, so check testparm, DNS and the load'
+        : `${facts.probes?.length ?? 0} of ${facts.endpoints.length} members answer`,
       ...findings.filter(({ area }) => area === 'fence').map(({ message }) => message),
     ];
   const texts: string[] = [];
