@@ -156,8 +156,8 @@ void describe('check --plugin, on three members', () => {
 
   test('counts no members if its time ends before it has asked them', async () => {
     await using bench = await LockBench.make(cluster, { ...ACCEPTED, netbios_name: undefined });
-    await bench.script('testparm', 'exec /bin/sleep 5');
-    const { status, text } = await plugin(bench, '--timeout', '1');
+    const PATH = await bench.script('testparm', 'exec /bin/sleep 5');
+    const { status, text } = await plugin({ environment: { ...bench.environment, PATH } }, '--timeout', '1');
     assert.equal(status, 3);
     assert.match(text, /testparm/);
     assert.doesNotMatch(text, /members answer/);
