@@ -15,7 +15,7 @@ export interface Sight {
   readonly listenerPid?: number;
   /** Why a stop would miss sessions, as a clause. Both are undefined on a node without smbd. */
   readonly blind?: string;
-  /** testparm has not told the ports in time. */
+  /** testparm is installed, but has not told the ports. */
   readonly isUnsure?: true;
 }
 
@@ -76,7 +76,8 @@ async function look(ctdbdPid: number, run: RunCommand): Promise<Sight> {
   // Always 445: a socket unit has ports of its own, and ctdbd's container may have no smb.conf.
   const ports = [SMB_PORT, ...(outputOf(told)?.match(/\b\d+\b/g) ?? []).map(Number)];
   const port = listening.find((one) => ports.includes(one.port))?.port;
-  if (port === undefined) return told.kind === 'timeout' ? { isUnsure: true } : {};
+  const isUnsure = outputOf(told) === undefined && told.kind !== 'missing';
+  if (port === undefined) return isUnsure ? { isUnsure } : {};
   return { blind: hidden ?? `port ${port} is open, and it sees no smbd of this ctdbd that listens` };
 }
 
@@ -93,7 +94,7 @@ export async function findSight(ctdbdPid: number, { run, sleep }: SightTools): P
 
 /**
  * Tells the first judgment and each change, until ctdbd has exited. At rest it reads a few small files a minute: it searches
- * again only when smbd has exited, or, while it knows none, when other sockets listen than before.
+ * again only when smbd has exited, or, while it knows none, when other sockets listen than before or testparm has failed.
  */
 export async function watchSight(
   ctdbdPid: number,

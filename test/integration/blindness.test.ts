@@ -78,17 +78,30 @@ test('a port is noticed at the next look, also if another socket has closed mean
   );
 });
 
-test('a testparm that has hung is asked again', ROOT, async () => {
+for (const outcome of [
+  { kind: 'timeout' },
+  { kind: 'exited', code: 1, stdout: '' },
+  { kind: 'killed', signal: 'SIGKILL' },
+  { kind: 'failed', reason: 'EAGAIN' },
+])
+  test(`a testparm that has not told the ports is asked again: ${outcome.kind}`, ROOT, async () => {
+    using node = await startNode();
+    const { run } = node;
+    node.run = async () => outcome;
+    assert.ok(
+      await isBlindAfter(
+        node,
+        () => node.toggle(4455),
+        () => (node.run = run),
+      ),
+    );
+  });
+
+test('a node without testparm is searched only once', ROOT, async (t) => {
   using node = await startNode();
-  const { run } = node;
-  node.run = async () => ({ kind: 'timeout' });
-  assert.ok(
-    await isBlindAfter(
-      node,
-      () => node.toggle(4455),
-      () => (node.run = run),
-    ),
-  );
+  node.run = t.mock.fn(async () => ({ kind: 'missing' }));
+  assert.equal(await isBlindAfter(node), false);
+  assert.equal(node.run.mock.callCount(), 1);
 });
 
 test('a port that is about to close is no alarm', ROOT, async () => {
