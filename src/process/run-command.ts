@@ -26,6 +26,8 @@ const CLOSE_MS = 250;
 
 /** Its exit status when the program was not found, and when it may not be executed. */
 const [NOT_FOUND, NOT_RUN] = [127, 126];
+/** ld.so of glibc exits with 127 too, as in the middle of an upgrade of Samba. It does not translate these. */
+const NOT_LOADED = /error while loading shared libraries|symbol lookup error|relocation error/;
 /** When the time is over, GNU's timeout dies with its group. That of uutils exits with 124, or with 128 + SIGKILL. */
 const TIMED_OUT = [null, 124, 137];
 
@@ -72,7 +74,7 @@ function runProgram(env: NodeJS.ProcessEnv, words: string[], limitMs: number): P
       // Nothing is left of it.
     }
   };
-  process.on('exit', killGroup);
+  if (child.pid !== undefined) process.on('exit', killGroup);
   child.on('exit', killGroup);
   child.on('error', reject);
   // A process that has left the group can keep the pipes open.
@@ -83,8 +85,8 @@ function runProgram(env: NodeJS.ProcessEnv, words: string[], limitMs: number): P
   child.on('close', (code, signal) => {
     clearTimeout(late);
     const isLate = process.uptime() * 1_000 - startedAtMs >= limitMs;
-    if (code === NOT_FOUND) resolve({ kind: 'missing' });
-    else if (code === NOT_RUN) resolve({ kind: 'failed', reason: stderr().trim() });
+    if (code === NOT_FOUND && !NOT_LOADED.test(stderr())) resolve({ kind: 'missing' });
+    else if (code === NOT_FOUND || code === NOT_RUN) resolve({ kind: 'failed', reason: stderr().trim() });
     else if (isLate && TIMED_OUT.includes(code)) resolve({ kind: 'timeout' });
     else if (code !== null) resolve({ kind: 'exited', code, stdout: stdout(), stderr: stderr() });
     else resolve({ kind: 'killed', signal: signal ?? 'unknown' });

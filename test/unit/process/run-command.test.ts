@@ -93,6 +93,18 @@ test('a command that is nowhere is missing, and one that cannot be executed did 
   );
 });
 
+for (const [what, name, wrong] of [
+  ['library', 'libc.so.6', 'libq.so.6'],
+  ['symbol', '__libc_start_main', '__libq_start_main'],
+])
+  test(`a command that lacks a ${what} has failed, and is not missing`, async () => {
+    const program = readFileSync('/usr/bin/true', 'latin1').replaceAll(name, wrong);
+    writeFileSync(join(directory, what), program, { encoding: 'latin1', mode: 0o755 });
+    const { kind, reason } = await run(what);
+    assert.equal(kind, 'failed');
+    assert.ok(reason.includes(wrong), reason);
+  });
+
 test('a command that does not end is killed at its limit, with all that it has started', async () => {
   script('hang', 'trap "" TERM; sleep 600 & echo $$ $! > "$1"; wait');
   const pidFile = join(directory, 'pids');
@@ -138,4 +150,15 @@ test('of a flood of output only the first 64 KiB are kept', async () => {
   script('flood', 'head -c 10000000 /dev/zero | tr "\\0" x');
   const outcome = await run('flood');
   assert.equal(stdoutOf(outcome).length, 65_536);
+});
+
+test('a command for which no descriptor is left fails, and leaves no listener', async () => {
+  const ask = `import { openSync } from 'node:fs';
+    import { makeRunCommand } from ${JSON.stringify(import.meta.resolve('../../../src/process/run-command.ts'))};
+    const { stdout } = process;
+    const before = process.listenerCount('exit');
+    try { for (;;) openSync('/dev/null'); } catch {}
+    const { kind } = await makeRunCommand({})('true', [], ${LONG_MS});
+    stdout.write(kind + ' ' + (process.listenerCount('exit') - before));`;
+  assert.equal(await runChecked('prlimit', ['--nofile=256', process.execPath, '-e', ask]), 'failed 0');
 });
