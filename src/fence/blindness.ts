@@ -2,12 +2,14 @@
  * Finds out beforehand whether a stop would miss smbd's sessions. That `findSmbd` finds nothing does not tell, because the
  * node may have no smbd. So this looks for other signs of one: its helper process, and its ports.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { RunCommand } from '../base/command.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { errorText } from '../base/errors.ts';
 import { outputOf } from '../ctdb/tool/run.ts';
 import { hasExited, listProcesses, openFilesOf } from '../process/process-table.ts';
 import { type TcpListener, tcpListenersOf } from '../process/tcp-listeners.ts';
+import type { FenceReport } from './report.ts';
 import { findSmbd } from './smbd.ts';
 
 export interface Sight {
@@ -99,9 +101,10 @@ export async function findSight(ctdbdPid: number, { run, sleep }: SightTools): P
 export async function watchSight(
   ctdbdPid: number,
   tools: SightTools,
-  onChange: (blind: string | undefined) => void,
+  onChange: (judgment: FenceReport['sight']) => void,
 ): Promise<void> {
   let sight: Sight | undefined;
+  let told: FenceReport['sight'];
   let listeners: string | undefined;
   const mayHaveChanged = (): boolean => {
     if (sight?.listenerPid !== undefined) return hasExited(sight.listenerPid);
@@ -112,7 +115,6 @@ export async function watchSight(
   for (let nth = 0; ; nth += 1) {
     await tools.sleep(Math.min(FIRST_PAUSE_MS * 2 ** nth, LONGEST_PAUSE_MS));
     if (hasExited(ctdbdPid)) return;
-    const before = sight;
     try {
       if (!mayHaveChanged()) continue;
       sight = await findSight(ctdbdPid, tools);
@@ -120,6 +122,10 @@ export async function watchSight(
       listeners = undefined;
       sight = { blind: errorText(error) };
     }
-    if (before === undefined || before.blind !== sight.blind) onChange(sight.blind);
+    // A look that has found out nothing withdraws no warning.
+    if (sight.isUnsure === true && told?.blind !== undefined) continue;
+    const judgment = sight.isUnsure === true ? undefined : { blind: sight.blind };
+    if (nth === 0 || !isDeepStrictEqual(judgment, told)) onChange(judgment);
+    told = judgment;
   }
 }

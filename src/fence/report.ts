@@ -33,8 +33,8 @@ export interface FenceReport {
   };
   /** The attempts at a recovery that have failed since the last success, and when the one after them began. */
   readonly failedRecoveries?: { readonly count: number; readonly at: string } | undefined;
-  /** From the fence's first look for smbd on. `blind` is a clause that says why a stop would miss smbd's sessions. */
-  readonly sight?: { readonly blind?: string | undefined };
+  /** Undefined while the fence cannot tell. `blind` is a clause that says why a stop would miss smbd's sessions. */
+  readonly sight?: { readonly blind?: string | undefined } | undefined;
   /** In the script form, the SHA-256 of the bundle that the fence runs. /proc shows only Node.js as its program. */
   readonly bundle?: string | undefined;
 }

@@ -44,7 +44,7 @@ test('the fence searches only when other sockets listen, and tells each change o
   const note = () => seen.push([node.searches, told.length]);
   const toggle = (port) => () => node.toggle(port);
   const steps = [...idle, note, toggle(22), note, toggle(4455), ...idle, note, toggle(4455), note, node.exit];
-  await watchSight(node.pid, { run: node.run, sleep: async () => steps.shift()() }, (blind) =>
+  await watchSight(node.pid, { run: node.run, sleep: async () => steps.shift()() }, ({ blind }) =>
     told.push(blind !== undefined),
   );
   assert.deepEqual(told, [false, true, false]);
@@ -56,14 +56,16 @@ test('the fence searches only when other sockets listen, and tells each change o
   ]);
 });
 
-/** Whether the fence ends up blind, if one of these steps happens in each of its pauses. */
-async function isBlindAfter(node, ...steps) {
+/** What the fence tells, if one of these steps happens in each of its pauses: whether it is blind, or undefined. */
+async function toldAfter(node, ...steps) {
   const all = [...steps, ...Array(3).fill(() => undefined), node.exit];
-  let last;
+  const told = [];
   const tools = { run: () => node.run(), sleep: async () => all.shift()() };
-  await watchSight(node.pid, tools, (blind) => (last = blind));
-  return last !== undefined;
+  await watchSight(node.pid, tools, (sight) => told.push(sight && sight.blind !== undefined));
+  return told;
 }
+
+const isBlindAfter = async (node, ...steps) => (await toldAfter(node, ...steps)).at(-1);
 
 test('a port is noticed at the next look, also if another socket has closed meanwhile', ROOT, async () => {
   using node = await startNode();
@@ -96,6 +98,20 @@ for (const outcome of [
       ),
     );
   });
+
+test('while testparm fails, a warning stays, and anything else is unknown', ROOT, async () => {
+  using node = await startNode();
+  const { run } = node;
+  const repair = () => (node.run = run);
+  const fail = () => {
+    node.run = async () => ({ kind: 'timeout' });
+    return node.toggle(22);
+  };
+  const hide = () => node.toggle(4455);
+  const idle = () => undefined;
+  const told = await toldAfter(node, fail, idle, repair, fail, hide, repair, idle, fail, idle, repair);
+  assert.deepEqual(told, [undefined, false, undefined, true]);
+});
 
 test('a node without testparm is searched only once', ROOT, async (t) => {
   using node = await startNode();
