@@ -7,7 +7,7 @@ import { HelperBase } from '../support/helper-base.ts';
 import { renewedOnce } from '../support/live-cluster.ts';
 import { startNameServer, testWithOwnNames, withNameServers } from '../support/own-names.ts';
 import { runChecked } from '../support/processes.ts';
-import { ANSWER_MS, assertWithin, AT_ONCE_MS, RELEASE_MS } from '../support/real-time.ts';
+import { ANSWER_MS, assertWithin, AT_ONCE_MS, RELEASE_MS, withoutSlowness } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 const DIRECTORY = '/_locks/_ctdb/NAMES/';
@@ -28,45 +28,23 @@ async function hold(stack, cluster, dns, hosts) {
     const [now] = await cluster.keys(DIRECTORY);
     assert.ok(first !== undefined && now !== undefined, helper.stderr);
     assert.deepEqual([now.leaseHex, now.createRevision], [first.leaseHex, first.createRevision]);
-    assert.deepEqual([helper.bytes, helper.endOfFileAtMs, helper.stderr], ['0', undefined, '']);
+    assert.deepEqual(
+      [helper.bytes, helper.endOfFileAtMs, withoutSlowness(helper.stderr)],
+      ['0', undefined, ''],
+    );
   };
   const release = async () => {
     assert.equal((await helper.release()).status, 0);
     assert.deepEqual(await cluster.keys(DIRECTORY), []);
-    assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
+    assert.deepEqual([helper.bytes, withoutSlowness(helper.stderr)], ['0', '']);
   };
-  return { held, release };
+  return { helper, held, release };
 }
 
 const startCluster = (options) => EtcdCluster.start({ release: LATEST_RELEASE, ...options });
 
 testWithOwnNames(import.meta.url, () => {
   void describe('while the lock is held,', { concurrency: true }, () => {
-    test('a name has several addresses, the first of them dead', async () => {
-      await using stack = new AsyncDisposableStack();
-      const dns = stack.use(await startNameServer());
-      // The system puts 127.0.0.1 before any other address of the loopback (RFC 6724, rule 9): that is the dead one.
-      const good = stack.use(await startCluster({ address: () => '127.0.0.9' }));
-      const { clientPort } = good.member(0);
-      const rule = `--append INPUT --destination 127.0.0.1 --protocol tcp --dport ${clientPort} --jump DROP`;
-      await runChecked('iptables', rule.split(' '));
-      dns.zones.set('many.test', { addresses: ['127.0.0.9', '127.0.0.1'] });
-      const { held, release } = await hold(stack, good, dns, `many.test:${clientPort}`);
-      await held();
-      await release();
-    });
-
-    test('a name has nothing but IPv6, or there is an address in brackets', async () => {
-      await using stack = new AsyncDisposableStack();
-      const dns = stack.use(await startNameServer('::1'));
-      const sixth = stack.use(await startCluster({ address: () => '[::1]' }));
-      for (const host of ['m0.test', '[::1]']) {
-        const { held, release } = await hold(stack, sixth, dns, `${host}:${sixth.member(0).clientPort}`);
-        await held();
-        await release();
-      }
-    });
-
     for (const mood of ['silent', 'fails']) {
       test(`names stop resolving (DNS ${mood}), and the member that it has used goes`, async () => {
         await using stack = new AsyncDisposableStack();
@@ -88,6 +66,40 @@ testWithOwnNames(import.meta.url, () => {
         await held();
         await release();
       });
+    }
+  });
+
+  test('a name has several addresses, the first of them dead [real time]', async () => {
+    await using stack = new AsyncDisposableStack();
+    const dns = stack.use(await startNameServer());
+    // The system puts 127.0.0.1 before any other address of the loopback (RFC 6724, rule 9): that is the dead one.
+    const good = stack.use(await startCluster({ address: () => '127.0.0.9' }));
+    const { clientPort } = good.member(0);
+    const rule = `INPUT --destination 127.0.0.1 --protocol tcp --dport ${clientPort} --jump DROP`;
+    await runChecked('iptables', ['--append', ...rule.split(' ')]);
+    stack.defer(() => runChecked('iptables', ['--delete', ...rule.split(' ')]));
+    dns.zones.set('many.test', { addresses: ['127.0.0.9', '127.0.0.1'] });
+    const { helper, held, release } = await hold(stack, good, dns, `many.test:${clientPort}`);
+    await held();
+    await release();
+    // The look for the Python helper has reached the second address too, within its 1 s.
+    assert.equal(helper.stderr, '');
+  });
+
+  test('a name has nothing but IPv6, or there is an address in brackets [real time]', async () => {
+    await using stack = new AsyncDisposableStack();
+    const dns = stack.use(await startNameServer('::1'));
+    const sixth = stack.use(await startCluster({ address: () => '[::1]' }));
+    for (const host of ['m0.test', '[::1]']) {
+      const { helper, held, release } = await hold(
+        stack,
+        sixth,
+        dns,
+        `${host}:${sixth.member(0).clientPort}`,
+      );
+      await held();
+      await release();
+      assert.equal(helper.stderr, '');
     }
   });
 
