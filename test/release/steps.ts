@@ -134,6 +134,8 @@ export function stepsOf(paths) {
       'killed-in-recovery': { lane: 'alone' },
       // One scene keeps all processors busy. That starves the etcd of any other cluster, whose fences then rightly stop it.
       'fence-needless': { lane: 'alone' },
+      // Beside two other clusters, five nodes starve their own etcd, with the same result.
+      'fence-clusters': { lane: 'alone' },
       'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
       gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
     },
