@@ -132,6 +132,9 @@ export function stepsOf(paths) {
     {
       // Six helpers start at once, and have to answer within one round of CTDB.
       'killed-in-recovery': { lane: 'alone' },
+      // These count CTDB's rounds in an election. A starved helper misses its deadline, which adds one.
+      behaviour: { lane: 'alone' },
+      releases: { lane: 'alone' },
       // One scene keeps all processors busy. That starves the etcd of any other cluster, whose fences then rightly stop it.
       'fence-needless': { lane: 'alone' },
       // Beside two other clusters, five nodes starve their own etcd, with the same result.
