@@ -134,6 +134,7 @@ export function stepsOf(paths) {
       'killed-in-recovery': { lane: 'alone' },
       // These count CTDB's rounds in an election. A starved helper misses its deadline, which adds one.
       behaviour: { lane: 'alone' },
+      election: { lane: 'alone' },
       releases: { lane: 'alone' },
       // One scene keeps all processors busy. That starves the etcd of any other cluster, whose fences then rightly stop it.
       'fence-needless': { lane: 'alone' },
