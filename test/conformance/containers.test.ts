@@ -12,7 +12,7 @@ import { addLogins, ROOT } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { inOwnMounts, inPidNamespace } from '../support/namespaces.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-import { ANSWER_MS, assertWithin, RELEASE_MS, withoutSlowness } from '../support/real-time.ts';
+import { ANSWER_MS, assertWithin, RELEASE_MS } from '../support/real-time.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -53,7 +53,7 @@ void describe('in a container', { concurrency: 3 }, () => {
     const holder = await bench.hold();
     await bench.contend();
     assert.equal((await holder.release()).status, 0);
-    assert.deepEqual([withoutSlowness(holder.stderr), await bench.leftovers()], ['', []]);
+    assert.deepEqual([holder.stderr, await bench.leftovers()], ['', []]);
   });
 });
 

@@ -8,7 +8,7 @@ import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { inOwnMounts, inPidNamespace, mayChroot } from '../support/namespaces.ts';
 import { runChecked } from '../support/processes.ts';
-import { assertWithin, AT_ONCE_MS, RELEASE_MS, withoutSlowness } from '../support/real-time.ts';
+import { assertWithin, AT_ONCE_MS, RELEASE_MS } from '../support/real-time.ts';
 
 const INSTALLED = '/usr/libexec/ctdb/ctdb_etcd_lock';
 
@@ -97,7 +97,7 @@ void describe('whatever CTDB’s environment is', () => {
     assert.deepEqual(listeningPorts(holder.pid), []);
     assert.equal((await holder.release()).status, 0);
     assert.deepEqual(readdirSync(place), []);
-    assert.deepEqual([holder.bytes, withoutSlowness(holder.stderr)], ['0', '']);
+    assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
     assert.deepEqual(await bench.leftovers(), []);
   });
 
@@ -111,7 +111,7 @@ void describe('whatever CTDB’s environment is', () => {
       writeFileSync(path, text);
       const holder = await bench.hold({ env: { OPENSSL_CONF: path } });
       assert.equal((await holder.release()).status, 0);
-      assert.deepEqual([holder.bytes, withoutSlowness(holder.stderr)], ['0', '']);
+      assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
     });
 
   // What the runtime does before the helper can start again without these variables; docs/reference/security.md names them.
@@ -149,7 +149,7 @@ void describe('whatever CTDB’s environment is', () => {
     await using bench = await LockBench.make(cluster, {}, wrap);
     const holder = await bench.hold({ args: ['-c', bench.configFile], environment: {} });
     assert.equal((await holder.release()).status, 0);
-    assert.equal(withoutSlowness(holder.stderr), '');
+    assert.equal(holder.stderr, '');
   });
 
   test('memory that is never both writable and executable (PR_SET_MDWE)', async () => {
@@ -157,7 +157,7 @@ void describe('whatever CTDB’s environment is', () => {
     const holder = await bench.hold({ mdwe: true });
     await bench.renewed();
     assert.equal((await holder.release()).status, 0);
-    assert.deepEqual([holder.bytes, withoutSlowness(holder.stderr)], ['0', '']);
+    assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
   });
 
   test('a PID namespace, as in a container whose PID 1 is not ctdbd', async () => {
@@ -211,7 +211,7 @@ void describe('a signal', () => {
     assert.deepEqual(listeningPorts(holder.pid), []);
     assert.equal(holder.exit, undefined);
     assert.equal((await holder.release()).status, 0);
-    assert.deepEqual([holder.bytes, withoutSlowness(holder.stderr)], ['0', '']);
+    assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
   });
 
   for (const signal of ['SIGTERM', 'SIGINT']) {

@@ -10,7 +10,6 @@ import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-import { withoutSlowness } from '../support/real-time.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -123,12 +122,12 @@ test('while holding, a fault of one member is silent and costs nothing', async (
       const isRenewed = async () => (await cluster.leaseTtl(key.leaseHex)).ttl > TTL_S - FAULT_S;
       await waitFor('a renewal after the fault', isRenewed, { everyMs: 200 });
       assert.equal(helper.endOfFileAtMs, undefined, helper.stderr);
-      assert.equal(withoutSlowness(helper.stderr), '');
+      assert.equal(helper.stderr, '');
       const [now] = await cluster.keys(`/_locks/_ctdb/${name}/`);
       assert.ok(key !== undefined && key.leaseHex !== '0');
       assert.deepEqual([now?.leaseHex, now?.createRevision], [key.leaseHex, key.createRevision]);
       await helper.release();
-      assert.deepEqual([helper.bytes, withoutSlowness(helper.stderr)], ['0', '']);
+      assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
     });
   }
 });

@@ -7,7 +7,7 @@ import { HelperBase } from '../support/helper-base.ts';
 import { renewedOnce } from '../support/live-cluster.ts';
 import { startNameServer, testWithOwnNames, withNameServers } from '../support/own-names.ts';
 import { runChecked } from '../support/processes.ts';
-import { ANSWER_MS, assertWithin, AT_ONCE_MS, RELEASE_MS, withoutSlowness } from '../support/real-time.ts';
+import { ANSWER_MS, assertWithin, AT_ONCE_MS, RELEASE_MS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 const DIRECTORY = '/_locks/_ctdb/NAMES/';
@@ -28,17 +28,14 @@ async function hold(stack, cluster, dns, hosts) {
     const [now] = await cluster.keys(DIRECTORY);
     assert.ok(first !== undefined && now !== undefined, helper.stderr);
     assert.deepEqual([now.leaseHex, now.createRevision], [first.leaseHex, first.createRevision]);
-    assert.deepEqual(
-      [helper.bytes, helper.endOfFileAtMs, withoutSlowness(helper.stderr)],
-      ['0', undefined, ''],
-    );
+    assert.deepEqual([helper.bytes, helper.endOfFileAtMs, helper.stderr], ['0', undefined, '']);
   };
   const release = async () => {
     assert.equal((await helper.release()).status, 0);
     assert.deepEqual(await cluster.keys(DIRECTORY), []);
-    assert.deepEqual([helper.bytes, withoutSlowness(helper.stderr)], ['0', '']);
+    assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
   };
-  return { helper, held, release };
+  return { held, release };
 }
 
 const startCluster = (options) => EtcdCluster.start({ release: LATEST_RELEASE, ...options });
@@ -79,11 +76,9 @@ testWithOwnNames(import.meta.url, () => {
     await runChecked('iptables', ['--append', ...rule.split(' ')]);
     stack.defer(() => runChecked('iptables', ['--delete', ...rule.split(' ')]));
     dns.zones.set('many.test', { addresses: ['127.0.0.9', '127.0.0.1'] });
-    const { helper, held, release } = await hold(stack, good, dns, `many.test:${clientPort}`);
+    const { held, release } = await hold(stack, good, dns, `many.test:${clientPort}`);
     await held();
     await release();
-    // The look for the Python helper has reached the second address too, within its 1 s.
-    assert.equal(helper.stderr, '');
   });
 
   test('a name has nothing but IPv6, or there is an address in brackets [real time]', async () => {
@@ -91,15 +86,9 @@ testWithOwnNames(import.meta.url, () => {
     const dns = stack.use(await startNameServer('::1'));
     const sixth = stack.use(await startCluster({ address: () => '[::1]' }));
     for (const host of ['m0.test', '[::1]']) {
-      const { helper, held, release } = await hold(
-        stack,
-        sixth,
-        dns,
-        `${host}:${sixth.member(0).clientPort}`,
-      );
+      const { held, release } = await hold(stack, sixth, dns, `${host}:${sixth.member(0).clientPort}`);
       await held();
       await release();
-      assert.equal(helper.stderr, '');
     }
   });
 

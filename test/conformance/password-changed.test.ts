@@ -10,7 +10,7 @@ import { HelperBase } from '../support/helper-base.ts';
 import { addLogins, counterOf, renewedOnce, ROOT, setPassword } from '../support/live-cluster.ts';
 import { monotonicMs } from '../support/mutex-parent.ts';
 import { temporaryDirectory } from '../support/processes.ts';
-import { assertWithin, withoutSlowness } from '../support/real-time.ts';
+import { assertWithin } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 const DIRECTORY = '/_locks/_ctdb/PASSWORD/';
@@ -58,7 +58,7 @@ void describe('a password that is changed under a holder', () => {
     assert.ok(key !== undefined);
     assert.deepEqual([now?.leaseHex, now?.createRevision], [key.leaseHex, key.createRevision]);
     await helper.release();
-    assert.deepEqual([helper.bytes, withoutSlowness(helper.stderr)], ['0', '']);
+    assert.deepEqual([helper.bytes, helper.stderr], ['0', '']);
   });
 
   test('costs the lock at the deadline and not before, with logins tried at a moderate pace [real time]', async (t) => {

@@ -13,7 +13,6 @@ import {
   runChecked,
   temporaryDirectory,
 } from '../support/processes.ts';
-import { withoutSlowness } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** What the descriptors of a process stand for, by number; none for a process that has ended. */
@@ -105,7 +104,7 @@ void describe('stdout and stderr', () => {
     const contender = await bench.run({ autoTerm: false });
     assert.equal((await contender.exited()).status, 1);
     await holder.release();
-    assert.deepEqual([holder.bytes, withoutSlowness(holder.stderr)], ['0', '']);
+    assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
     assert.deepEqual([contender.bytes, contender.stderr], ['1', '']);
   });
 
@@ -143,7 +142,7 @@ void describe('stdout and stderr', () => {
     for (const pipe of [holder.answerPipe, ...holder.leaked])
       assert.ok(!listing.includes(pipe), `testparm has ${pipe}:\n${listing}`);
     await holder.release();
-    assert.equal(withoutSlowness(holder.stderr), '');
+    assert.equal(holder.stderr, '');
   });
 
   test('a full stderr that nobody reads does not hold up -vvv: answer, renewals and release go on', async () => {
