@@ -54,13 +54,14 @@ const FIRST = ['ctdb-fenced', 'ctdb-recovery-fails'];
 const LAST = ['ctdb-identity', 'version-bug'];
 
 /**
- * Those of `FIRST`, then the texts of problems, then of warnings, then those of `LAST`.
+ * Those of `FIRST`, then the texts of problems, then of warnings with `UNKNOWNS` at their end, then those of `LAST`.
  * Without any, the text names the holder of the lock, and the fence.
  */
 function textsOf(findings: readonly Finding[], facts: Facts): string[] {
   const rank = ({ verdict, id }: Finding): number =>
     FIRST.includes(id) ? -1 : ['problem', 'warning'].indexOf(verdict) + LAST.indexOf(id) + 1;
-  const urgent = findings.filter(needsAction).toSorted((a, b) => rank(a) - rank(b));
+  const doubt = ({ id }: Finding): number => Number(UNKNOWNS.includes(id));
+  const urgent = findings.filter(needsAction).toSorted((a, b) => rank(a) - rank(b) || doubt(a) - doubt(b));
   if (urgent.length === 0)
     return [
       holderText(facts),

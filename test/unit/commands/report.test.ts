@@ -128,3 +128,11 @@ test('after a warning, the last line does not say that the lock works', () => {
   facts.ctdb.daemon = { state: 'hung' };
   assert.match(reportText(runChecks(facts), false, {}), /\nNeeds attention: 1 warning\n$/);
 });
+
+test('what could not be found out does not take the room of a warning in the line of a plugin', () => {
+  const warning = (id) => ({ verdict: 'warning', id, endpoint: '', message: 'long '.repeat(80) });
+  const run = { isComplete: true, timeoutMs: 10_000, tookMs: 1 };
+  const shown = (...ids) => pluginResult(healthyFacts(), ids.map(warning), run).line.match(/\[[\w-]+]/g);
+  assert.deepEqual(shown('ctdb-unknown', 'fence-unknown', 'ctdb-no-bans'), ['[ctdb-no-bans]']);
+  assert.deepEqual(shown('ctdb-identity', 'ctdb-unknown'), ['[ctdb-unknown]']);
+});
