@@ -164,6 +164,23 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     });
   }
 
+  const FULL = '--directory /_locks/_ctdb/CHECK --cluster-id @ID';
+  for (const [what, options, changes, verdict] of [
+    ['the same lock', FULL, { lock_ttl: 20 }, 'note'],
+    ['the same lock as a bare lock string', '', {}, 'note'],
+    ['another name', FULL, { netbios_name: 'CHECKS' }, 'warning'],
+    ['another prefix than a bare lock string', '', { lock_prefix: '/other' }, 'warning'],
+    ['another etcd cluster', FULL.replace('@ID', 'deadbeef'), {}, 'warning'],
+  ]) {
+    test(`a new file that selects ${what} gets a ${verdict}`, async () => {
+      const node = await CheckedNode.make(ON(cluster));
+      const line = `!${HELPER} ${options.replace('@ID', await cluster.clusterId())}`;
+      await node.write('ctdb.conf', `[cluster]\n cluster lock = ${line}\n`);
+      const { base } = await CheckedNode.make({ ...ON(cluster), ...changes });
+      assert.deepEqual(verdictsOf(await check(node, join(base, 'etcd')), 'ctdb-file'), [verdict]);
+    });
+  }
+
   test('a leader of CTDB that holds another lock is a problem, and a holder with another lock_ttl a warning', async () => {
     await using bench = await LockBench.make(cluster, { lock_ttl: 20 });
     const node = await CheckedNode.make({ ...ON(cluster), netbios_name: bench.name });

@@ -249,7 +249,7 @@ const ROWS = [
   ['problem ctdb-program', set({ 'ctdb.program': 'notExecutable' }), /chmod/],
   ['warning ctdb-script', set({ 'ctdb.program': 'script' })],
   ['note ctdb-copy', set({ 'ctdb.program': 'copy' })],
-  ['note ctdb-file', set({ 'ctdb.otherConfig': { directory: '/x/' }, 'ctdb.leader': { kind: 'none' } })],
+  ['warning ctdb-file', set({ 'ctdb.otherConfig': { directory: '/x/' }, 'ctdb.leader': { kind: 'none' } })],
   ['problem ctdb-refused-file', set({ 'ctdb.otherConfig': { directory: failure('conf-key') } })],
   ['warning ctdb-timeout', set({ 'ctdb.conf.leaderTimeoutS': 4 })],
   ['warning ctdb-hung', set({ 'ctdb.daemon.state': 'hung' })],
