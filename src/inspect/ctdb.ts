@@ -35,7 +35,13 @@ export interface CtdbFacts {
   /** The program that the lock string names. */
   readonly program?: ProgramKind | undefined;
   /** The file that CTDB's helper reads, when it is not the inspected one, and the lock that it names. */
-  readonly otherConfig?: { readonly path: string; readonly directory: string | Diagnostic } | undefined;
+  readonly otherConfig?:
+    | {
+        readonly path: string;
+        readonly directory: string | Diagnostic;
+        readonly clusterId?: string | undefined;
+      }
+    | undefined;
   /** Undefined for a user who may not read ctdb.conf. */
   readonly daemon?: NoAnswer | { readonly state: 'running'; readonly lock: string };
   /** Read only while ctdbd does not run. */
@@ -146,8 +152,10 @@ async function inspectOtherConfig(
   if (lockString.kind !== 'helper' || inspected === undefined) return undefined;
   const path = helperConfigPath(lockString.choice, system.env);
   if (path === resolve(inspected)) return undefined;
-  const named = nameLock({ ...lockString.choice, configFile: path }, system);
-  return { path, directory: await named.then(({ directory }) => directory, asDiagnostic) };
+  return nameLock({ ...lockString.choice, configFile: path }, system).then(
+    ({ directory, config }) => ({ path, directory, clusterId: config.expectedClusterId }),
+    (error: unknown) => ({ path, directory: asDiagnostic(error) }),
+  );
 }
 
 async function inspectProgram(path: string): Promise<ProgramKind> {

@@ -181,6 +181,13 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     });
   }
 
+  test("a new file is also compared with the expected_cluster_id in CTDB's file", async () => {
+    const node = await CheckedNode.make({ ...ON(cluster), expected_cluster_id: 'deadbeef' });
+    await node.write('ctdb.conf', `[cluster]\n cluster lock = !${HELPER}\n`);
+    const { base } = await CheckedNode.make(ON(cluster));
+    assert.deepEqual(verdictsOf(await check(node, join(base, 'etcd')), 'ctdb-file'), ['warning']);
+  });
+
   test('a leader of CTDB that holds another lock is a problem, and a holder with another lock_ttl a warning', async () => {
     await using bench = await LockBench.make(cluster, { lock_ttl: 20 });
     const node = await CheckedNode.make({ ...ON(cluster), netbios_name: bench.name });

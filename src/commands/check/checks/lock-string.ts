@@ -38,10 +38,7 @@ export function* checkLockString(facts: Facts): Findings {
       `with CTDB stopped on all nodes, ${remedy}`,
     );
   else {
-    const found = [
-      ...program(lockString.program, ctdb),
-      ...otherConfig(lockString.choice.given, facts, ctdb),
-    ];
+    const found = [...program(lockString.program, ctdb), ...otherConfig(facts, ctdb)];
     yield* found;
     if (found.every(({ verdict }) => verdict === 'note'))
       yield* identity(
@@ -165,24 +162,20 @@ function* program(path: string, { program: kind }: CtdbFacts): Findings {
   if (kind === 'copy') yield note('ctdb-copy', `CTDB runs "${path}", and this check runs from another file`);
 }
 
-function* otherConfig(
-  given: Identity,
-  facts: Facts,
-  { conf, otherConfig: other, program }: CtdbFacts,
-): Findings {
+function* otherConfig(facts: Facts, { conf, otherConfig: other, program }: CtdbFacts): Findings {
   if (other === undefined || program === 'script') return; // Samba's helper reads its file by its own rules
   if (typeof other.directory === 'string') {
-    const isOtherCluster = clusterIdsOf(facts).some((id) => id !== (given.clusterId ?? id));
+    const isOtherCluster = clusterIdsOf(facts).some((id) => id !== (other.clusterId ?? id));
     const isSame = other.directory === facts.directory && !isOtherCluster;
-    const selected = isSame ? 'the same lock' : other.directory.slice(0, -1);
-    const message = `the helper that CTDB runs reads "${other.path}", which selects ${selected}${isOtherCluster ? ' in another etcd cluster' : ''}, and this check reads "${facts.configPath ?? ''}"`;
-    // In the place of CTDB's file, the inspected one would be refused, or would take a second lock.
+    const selected = other.directory.slice(0, -1) + (isOtherCluster ? ' in another etcd cluster' : '');
+    const message = `the helper that CTDB runs reads "${other.path}", which selects ${selected}, and this check reads "${facts.configPath ?? ''}"`;
+    // In the place of CTDB's file, the inspected one may be refused, or take a second lock.
     yield isSame || facts.directory === undefined
       ? note('ctdb-file', message)
       : warning(
           'ctdb-file',
-          `this is not CTDB's lock: ${message}`,
-          "before this file replaces CTDB's, make it select the same lock in the same etcd cluster",
+          `CTDB's lock was not checked: ${message}`,
+          "before this file replaces CTDB's, check it with any --directory, --name and --cluster-id that the lock string has, and correct it until it passes",
         );
   } else
     yield problem(
