@@ -68,7 +68,7 @@ void describe('the check of a node that cannot read the lock [real time]', () =>
   test('fails if it has found the lock free before the error', async () => {
     await using etcd = await EtcdCluster.start({ args: ['--quota-backend-bytes=1'] });
     await using ctdbd = await FakeCtdbd.start({ hosts: etcd.hosts });
-    assert.equal(await answerOf(ctdbd, [...DIRECTORY, '--cluster-id', await etcd.clusterId()]), '3');
+    assert.equal(await answerOf(ctdbd, [...DIRECTORY, '--cluster-id', `0x${await etcd.clusterId()}`]), '3');
     await logged(ctdbd, 'etcd-full');
   });
 

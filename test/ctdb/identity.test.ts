@@ -10,7 +10,7 @@ import { Judge } from './support/judge.ts';
 void describe('the identity in the lock string of CTDB 4.17', () => {
   void it('that is the one of the configuration and of etcd leads to a leader', async () => {
     await using etcd = await startEtcd();
-    const lockArguments = `--name FSCLUSTER --cluster-id ${await etcd.clusterId()} -v`;
+    const lockArguments = `--name FSCLUSTER --cluster-id 0x${await etcd.clusterId()} -v`;
     await using ctdb = await CtdbCluster.start({ etcd, lockArguments });
     const judge = new Judge(ctdb);
     const leader = await ctdb.allOk();
@@ -24,7 +24,7 @@ void describe('the identity in the lock string of CTDB 4.17', () => {
   ]) {
     void it(`with another ${what} on one node shuts that node down, and the others go on`, async () => {
       await using etcd = await startEtcd();
-      const id = await etcd.clusterId();
+      const id = `0x${await etcd.clusterId()}`;
       const right = `!${HELPER} --directory /_locks/_ctdb/FSCLUSTER --cluster-id ${id}`;
       const wrong = `!${HELPER} ${other(id)}`;
       await using ctdb = await CtdbCluster.boot({ etcd, lockStringOf: (pnn) => (pnn === 2 ? wrong : right) });

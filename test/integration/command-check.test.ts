@@ -156,7 +156,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
   ]) {
     test(`a cluster lock that is ${what}: ${id}`, async () => {
       const node = await CheckedNode.make(ON(cluster));
-      const line = conf.replace('@ID', await cluster.clusterId());
+      const line = conf.replace('@ID', `0x${await cluster.clusterId()}`);
       await node.write('ctdb.conf', `[cluster]\n cluster lock = ${line}\n`);
       const json = await check(node);
       assert.equal(verdictsOf(json, id)[0], verdict, JSON.stringify(json.results));
@@ -174,7 +174,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
   ]) {
     test(`a new file that selects ${what} gets a ${verdict}`, async () => {
       const node = await CheckedNode.make(ON(cluster));
-      const line = `!${HELPER} ${options.replace('@ID', await cluster.clusterId())}`;
+      const line = `!${HELPER} ${options.replace('@ID', `0x${await cluster.clusterId()}`)}`;
       await node.write('ctdb.conf', `[cluster]\n cluster lock = ${line}\n`);
       const { base } = await CheckedNode.make({ ...ON(cluster), ...changes });
       assert.deepEqual(verdictsOf(await check(node, join(base, 'etcd')), 'ctdb-file'), [verdict]);
@@ -191,7 +191,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
   test('a leader of CTDB that holds another lock is a problem, and a holder with another lock_ttl a warning', async () => {
     await using bench = await LockBench.make(cluster, { lock_ttl: 20 });
     const node = await CheckedNode.make({ ...ON(cluster), netbios_name: bench.name });
-    const line = `!${HELPER} --directory /_locks/_ctdb/${bench.name} --cluster-id ${await cluster.clusterId()}`;
+    const line = `!${HELPER} --directory /_locks/_ctdb/${bench.name} --cluster-id 0x${await cluster.clusterId()}`;
     await node.write('ctdb.conf', `[cluster]\n cluster lock = ${line}\n`);
     node.programs.ctdb = (args) => (args.includes('getreclock') ? `${line}\n` : '0\n');
     assert.deepEqual(verdictsOf(await check(node), 'ctdb-rival'), ['problem']);

@@ -163,7 +163,7 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
     const { etcds, bench, hosts } = await startSeveral(stack, [start(), start()]);
     await bench.configure({
       hosts: hosts.toReversed().join(),
-      expected_cluster_id: await etcds[0].clusterId(),
+      expected_cluster_id: `0x${await etcds[0].clusterId()}`,
     });
     const helper = await bench.hold();
     await new Promise((resolve) => setTimeout(resolve, 3_000));

@@ -66,7 +66,7 @@ void describe('a new administrator', () => {
     const [, line = ''] = /(cluster lock = .*)$/.exec(unset.remedy) ?? [];
     assert.match(
       line,
-      /^cluster lock = !\/usr\/libexec\/ctdb\/ctdb_etcd_lock --directory \/_locks\/_ctdb\/FILES --cluster-id [0-9a-f]+$/,
+      /^cluster lock = !\/usr\/libexec\/ctdb\/ctdb_etcd_lock --directory \/_locks\/_ctdb\/FILES --cluster-id (0x)?[0-9a-f]+$/,
     );
     await site.onNode(node, `sed -i 's|# no cluster lock yet|${line}|' /etc/ctdb/ctdb.conf`);
 

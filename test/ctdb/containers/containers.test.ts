@@ -61,7 +61,7 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     await copyFile(OUR_BINARY, join(folder, 'ctdb_etcd_lock'));
     await writeFile(join(folder, 'etcd'), `hosts = ${etcd.hosts}\nnetbios_name = FILES\n`);
     await writeFile(join(folder, 'nodes'), nodes.map(({ address }) => `${address}\n`).join(''));
-    const ctdbConf = exampleConf.replace('CLUSTER_ID', await etcd.clusterId());
+    const ctdbConf = exampleConf.replace('CLUSTER_ID', `0x${await etcd.clusterId()}`);
     await writeFile(join(folder, 'ctdb.conf'), ctdbConf);
     // No registry is reachable here: the root that debootstrap made is the base with its packages.
     const offline = containerfile.replace(/^FROM .*\nRUN apt-get .*$/m, 'FROM localhost/debian-with-ctdb');

@@ -44,7 +44,7 @@ export async function asJoined(options) {
     ...profile,
     ...options,
     etcd,
-    lockArguments: `--directory ${LOCK_DIRECTORY} --cluster-id ${await etcd.clusterId()}`,
+    lockArguments: `--directory ${LOCK_DIRECTORY} --cluster-id 0x${await etcd.clusterId()}`,
     prepare: async (ctdb) => {
       for (const node of ctdb.nodes) for (const key in files) await copyFile(files[key], fileOf(node, key));
       await options.prepare?.(ctdb);
