@@ -140,6 +140,8 @@ export function stepsOf(paths) {
       'fence-needless': { lane: 'alone' },
       // Beside two other clusters, five nodes starve their own etcd, with the same result.
       'fence-clusters': { lane: 'alone' },
+      // CTDB has to release two addresses within the fence's 2 s. Beside two other clusters, one can take 1 s.
+      'fence-stop': { lane: 'alone' },
       'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
       gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
     },
