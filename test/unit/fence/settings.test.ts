@@ -51,11 +51,19 @@ test('after a recovery whose lock is unknown, no lock is read while the file nam
   assert.equal((await world.settings.place()).directory, 'RIGHT');
 });
 
+test("another cluster's lock stays unread after a recovery whose lock is unknown", async () => {
+  const world = newSettings(fileWith());
+  for (const checked of ['foreign', 'incomplete']) {
+    world.checked = checked;
+    assert.equal(await world.settings.place(), undefined, checked);
+  }
+});
+
 test("a watch of another cluster's lock ends at a recovery, also if the file hangs", async () => {
   const world = newSettings(fileWith());
   const place = await world.settings.place();
   Object.assign(world, { checked: 'foreign', load: never });
-  world.settings.isOutdated(place);
+  void world.settings.followRecovery();
   await world.clock.advance(STEP_MS);
   assert.equal(world.settings.isOutdated(place), true);
 });
