@@ -11,8 +11,6 @@ export const ANSWER_MS = 4_000;
 export const RELEASE_MS = 2_000;
 /** Too short to have waited for one of the helper's timeouts: the shortest is 1.5 s, for an attempt on one member. */
 export const AT_ONCE_MS = 1_000;
-/** Without an answer for this long, the helper asks the next member too. */
-export const HEDGE_MS = 250;
 
 /** What `check` finds on a machine that is merely busy. */
 export const SLOWNESS_IDS = ['connect-slow', 'login-slow', 'renewal-slow'];

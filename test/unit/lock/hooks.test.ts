@@ -43,6 +43,16 @@ test('a release that etcd has not confirmed is not reported', async () => {
   assert.deepEqual([stage.stdout, reports], [['0', 'closed'], []]);
 });
 
+test('a SIGTERM between the take and the answer gets no 0, and leaves nothing in etcd', async () => {
+  const { stage, etcd } = newStage();
+  stage.serveAll(etcd.serve);
+  // The watchdog is first fed when the take has succeeded.
+  stage.watchdog.feed = () => stage.termination.abort();
+  stage.takeAndHold();
+  await exit(stage);
+  assert.deepEqual([stage.stdout, stage.exitStatus, etcd.key], [['closed'], EXIT.released, null]);
+});
+
 test('a free lock that may not be taken is answered with 1, and nothing is written to etcd', async () => {
   const { stage } = await start(() => ({ mayTake: async () => false }));
   assert.deepEqual([stage.stdout, stage.exitStatus], [['1', 'closed'], EXIT.contended]);
