@@ -7,6 +7,8 @@ export interface Endpoint {
   /** Host name or address. An IPv6 address is written without brackets. */
   readonly host: string;
   readonly port: number;
+  /** It is called without authentication, because it must not get the password. */
+  readonly isAnonymous?: true;
 }
 
 /** One endpoint as it was written. A part that the text leaves out is undefined. */

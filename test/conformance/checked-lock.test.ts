@@ -7,8 +7,12 @@ import { readCheckedLock } from '../../src/ctdb/checked-lock.ts';
 import { THIS_NODE } from '../../src/ctdb/socket/packet.ts';
 import { formatHolder } from '../../src/lock/holder-record.ts';
 import { listProcesses, unlessGone } from '../../src/process/process-table.ts';
+import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
+import { addLogins, ROOT } from '../support/live-cluster.ts';
+import { freePort } from '../support/ports.ts';
+import { temporaryDirectory } from '../support/processes.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 
 const NODE_2_IS_LOST = { flags: [0, 0, 1], leader: null };
@@ -19,9 +23,9 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
   const [etcd, otherEtcd] = [EtcdCluster.forSuite(), EtcdCluster.forSuite()];
 
   /** A new lock, held by the leader at this address. */
-  async function lockHeldAt(address) {
+  async function lockHeldAt(address, cluster = etcd) {
     const name = `CHECKED${(locks += 1)}`;
-    const [, lease] = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '300']));
+    const [, lease] = /lease (\w+)/.exec(await cluster.etcdctl(['lease', 'grant', '300']));
     const holder = { pid: 1, startTicks: 1, bootId: 'boot', namespaces: '1/2' };
     const record = formatHolder({
       process: holder,
@@ -29,18 +33,18 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
       refreshMs: 60_000,
       addresses: [address],
     });
-    await etcd.etcdctl(['put', '--lease', lease, `/_locks/_ctdb/${name}/${lease}`, record]);
+    await cluster.etcdctl(['put', '--lease', lease, `/_locks/_ctdb/${name}/${lease}`, record]);
     return { name, lease };
   }
 
   /** A node whose fence has started with these mistakes in its file. */
-  async function startNode(mistakes = {}, prepare = () => undefined) {
-    const { name, lease } = await lockHeldAt('10.98.0.3');
+  async function startNode(mistakes = {}, prepare = () => undefined, cluster = etcd) {
+    const { name, lease } = await lockHeldAt('10.98.0.3', cluster);
     const ctdbd = await FakeCtdbd.start({});
     const node = Object.assign(ctdbd, {
       name,
       file: join(ctdbd.base.base, 'etcd_lock_checked.json'),
-      edit: (changes) => ctdbd.base.configure({ hosts: etcd.hosts, netbios_name: name, ...changes }),
+      edit: (changes) => ctdbd.base.configure({ hosts: cluster.hosts, netbios_name: name, ...changes }),
       /** Resolves to the answer. It ends the helper as ctdbd does, or a wrong lock would have a holder too. */
       async check() {
         const output = ctdbd.run(['-vv']);
@@ -52,14 +56,14 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
         return answer;
       },
       /** Resolves to the cause for which the fence stops the node. */
-      async loseHolder() {
+      async loseHolder(user) {
         ctdbd.set(NODE_2_IS_LOST);
         for (;;) {
           // The fence sees a renewal only of a lease that has aged by a second.
           await ctdbd.rounds(4);
           const cause = /^Fencing.*\[(.*)\]$/m.exec(ctdbd.log)?.[1];
           if (cause !== undefined || ctdbd.state.checks > 100) return cause;
-          await etcd.etcdctl(['lease', 'keep-alive', '--once', lease]);
+          await cluster.etcdctl(['lease', 'keep-alive', '--once', lease], user);
         }
       },
     });
@@ -125,6 +129,32 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
       await former[Symbol.asyncDispose]();
       await node.edit({ hosts: cluster.hosts });
       assert.equal(await node.loseHolder(), cause);
+    });
+
+  for (const [state, isReady] of [
+    ['has both', true],
+    ['has neither yet', false],
+  ])
+    test(`is read without a password in plain text when the file gets TLS and one, and etcd ${state}`, async (t) => {
+      const ca = await Authority.make(await temporaryDirectory('checked'), 'ca');
+      const { certFile, keyFile } = await ca.issue();
+      const [plain, secure] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+      const urls = `http://${plain}${isReady ? `,https://${secure}` : ''}`;
+      await using own = await EtcdCluster.start({
+        args: [`--listen-client-urls=${urls}`, `--cert-file=${certFile}`, `--key-file=${keyFile}`],
+      });
+      own.member(0).clientPort = Number(plain.split(':')[1]);
+      await using relay = await TcpProxy.start(plain);
+      await using node = await startNode({ hosts: relay.endpoint }, undefined, own);
+
+      const password = 'never-in-plain-text';
+      if (isReady) await addLogins(own, { password });
+      let seen = '';
+      relay.onBytes = (bytes) => (seen += bytes.toString('latin1'));
+      await node.edit({ hosts: `https://${secure}`, ca_cert: ca.certFile, username: 'samba', password });
+      assert.equal(await node.loseHolder(isReady ? ROOT : undefined), 'fence-other-side');
+      t.diagnostic(`${seen.length} bytes on the plain port: ${[...new Set(seen.match(/[\w/-]{12,}/g))]}`);
+      assert.deepEqual([seen.includes(node.name), seen.includes(password)], [true, false]);
     });
 
   test("stays if another node's check holds a wrong lock", async () => {

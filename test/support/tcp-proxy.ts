@@ -24,6 +24,8 @@ export class TcpProxy {
   accepted = 0;
   /** How many bytes were relayed so far in each direction. */
   relayed = { toServer: 0, fromServer: 0 };
+  /** Called with each part that is relayed, in either direction. */
+  onBytes;
 
   constructor(target) {
     this.#target = target;
@@ -135,6 +137,7 @@ export class TcpProxy {
     from.on('data', (bytes) => {
       if (this.#dropped.has(direction)) return;
       this.relayed[direction] += bytes.length;
+      this.onBytes?.(bytes);
       if (this.delayMs === 0) to.write(bytes);
       else setTimeout(() => to.write(bytes), this.delayMs);
     });

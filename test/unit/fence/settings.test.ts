@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ConfigFile } from '../../../src/config/file.ts';
+import { makeConfig } from '../../../src/config/loader.ts';
 import { Settings } from '../../../src/fence/settings.ts';
 import { STEP_MS } from '../../../src/fence/timing.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
@@ -77,15 +79,15 @@ test('allow_reconnect = no does not keep the fence from a new first member', asy
 });
 
 test('without news of a recovery, new hosts are followed, and a new name of the lock is not', async () => {
-  const world = newSettings({ file: 'etcd', name: 'A', hosts: 'old' });
+  const world = newSettings({ file: 'etcd', name: 'A', endpoints: ['old'] });
   await world.settings.place();
-  world.config = { file: 'etcd', name: 'B', hosts: 'new' };
+  world.config = { file: 'etcd', name: 'B', endpoints: ['new'] };
   assert.deepEqual(await world.settings.place(), { directory: 'A', config: world.config });
 });
 
 for (const part of ['load', 'findEndpoints'])
   test(`when ${part} hangs, the last configuration is used after one step`, async () => {
-    const world = newSettings({ file: 'etcd', name: 'A', fence: false });
+    const world = newSettings(fileWith({ fence: false }));
     const before = await world.settings.place();
     world[part] = never;
     const answers = Promise.all([world.settings.place(), world.settings.isEnabled()]);
@@ -98,4 +100,46 @@ test('a fence that has never read its file is enabled, and says that it has none
   world.load = () => Promise.reject(new Error('EIO'));
   assert.deepEqual([await world.settings.place(), await world.settings.isEnabled()], [undefined, true]);
   assert.match(world.failures[0], /EIO/);
+});
+
+const withPassword = (text) => ({
+  ...makeConfig(new ConfigFile('etcd', Buffer.from(`${text}\nusername = u\npassword = p`)), { given: {} }),
+  name: 'A',
+});
+const endpointsAt = (hosts) => withPassword(`hosts = ${hosts}`).endpoints;
+const urlOf = ({ secure, host }) => `${secure ? 'https' : 'http'}://${host}`;
+
+// `records` are the present ones of srv_domain. Without them, DNS fails.
+for (const [before, now, trusted, records] of [
+  ['http://a', 'hosts = a\nprotocol = https', 'https://a'],
+  ['http://a', 'hosts = https://b', 'https://b'],
+  ['http://a http://b', 'hosts = http://a, https://b', 'http://a https://b'],
+  ['http://a', 'srv_domain = d', 'https://a', 'https://a'],
+  ['http://a', 'srv_domain = d\nprotocol = https', ''],
+  // A typo in hosts must not take the lock from the fence.
+  ['https://a', 'hosts = https://typo', 'https://a https://typo'],
+  ['http://a', 'hosts = typo', 'http://a http://typo'],
+  ['https://a', 'srv_domain = d', 'https://a http://b', 'http://b'],
+])
+  test(`after a change from ${before} to ${JSON.stringify(now)}, the password goes to ${trusted || 'nobody'}`, async () => {
+    const world = newSettings(withPassword(`hosts = ${before}`));
+    world.checked = { ...CHECKED, endpoints: endpointsAt(before) };
+    await world.settings.place();
+    world.config = withPassword(now);
+    if (world.config.srvDomain)
+      world.findEndpoints = async (file) => ({
+        ...file,
+        endpoints: endpointsAt(records ?? assert.fail('DNS')),
+      });
+    const { endpoints } = (await world.settings.place()).config;
+    assert.equal(endpoints.flatMap((one) => (one.isAnonymous ? [] : urlOf(one))).join(' '), trusted);
+    assert.ok(endpoints.map(urlOf).join(' ').startsWith(before), 'the known members are still called first');
+  });
+
+test('a member is verified as the file asks now, also while DNS fails', async () => {
+  const world = newSettings(withPassword('hosts = https://a\ninsecure_skip_verify = yes'));
+  await world.settings.place();
+  world.config = withPassword('srv_domain = d');
+  world.findEndpoints = () => Promise.reject(new Error('DNS'));
+  assert.equal((await world.settings.place()).config.tls.insecureSkipVerify, false);
 });
