@@ -27,7 +27,7 @@ export interface Log {
   notice(id: string, message: string): void;
   /** With -v: the lock was taken, released, or is held by another helper. */
   info(id: string, message: string): void;
-  /** With -vv: members changed, watches were opened again. */
+  /** With -vv: the settings in use, members changed, watches were opened again. */
   detail(id: string, message: Text): void;
   /**
    * With -vv: an attempt failed and will be made again. An acquire asks the same members many times, so equal attempts

@@ -54,7 +54,7 @@ export const HELPER_OPTIONS = {
   verbose: {
     short: 'v',
     repeats: true,
-    help: 'print more on standard error: -v events, -vv details, -vvv every call',
+    help: 'print more on standard error: -v events, -vv also settings and failed attempts, -vvv also every call to etcd',
   },
   version: { short: 'V', help: 'show the versions and exit' },
 } as const;

@@ -33,6 +33,13 @@ export async function findLockName(
   return netbiosName ?? given.name ?? (await nameInSmbConf(run));
 }
 
+/** Where `findLockName` gets the name. */
+export function sourceOfName({ netbiosName, given }: Pick<Config, 'netbiosName' | 'given'>): string {
+  if (netbiosName !== undefined) return 'netbios_name';
+  if (given.name === undefined) return 'smb.conf';
+  return given.directory === undefined ? '--name' : '--directory';
+}
+
 /** @throws {SetupError} when smb.conf sets no name */
 export async function nameInSmbConf(run: RunCommand): Promise<string> {
   const outcome = await run('sh', ['-c', ASK_TESTPARM], TESTPARM_LIMIT_MS);

@@ -1,8 +1,10 @@
 import { type Clock, sleepUntil } from '../base/clock.ts';
 import { type Diagnostic, diagnosticText } from '../base/diagnostic.ts';
 import { errorText, systemReason } from '../base/errors.ts';
-import type { Log } from '../base/log.ts';
+import { type Log, SILENT_LOG } from '../base/log.ts';
 import type { Config, Endpoint } from '../config/config.ts';
+import { type CallLog, timeCall } from './call-log.ts';
+import { hostPort } from './channel.ts';
 import { httpRequest } from './http.ts';
 import { knownAddressesOf } from './names.ts';
 import { makeTlsOptions, readLoginPassword, type TlsOptions } from './tls.ts';
@@ -72,6 +74,7 @@ export async function findV2Lock(
   lockName: string,
   clock: Clock,
   deadlineMs: number,
+  log: CallLog = SILENT_LOG,
 ): Promise<(Diagnostic & { readonly key?: string }) | undefined> {
   const over = new AbortController();
   const tlsOptions = makeTlsOptions(config.tls);
@@ -82,8 +85,10 @@ export async function findV2Lock(
   const answers: (readonly V2Node[] | undefined)[] = [];
   let failure = 'no answer in time';
   const ask = async (endpoint: Target): Promise<void> => {
+    const end = timeCall(log, 'v2-get', hostPort(endpoint));
     try {
       const queue = await readQueue(endpoint, lockName, config, tlsOptions, over.signal);
+      end(queue === undefined ? 'no API v2' : 'answered');
       answers.push(queue);
       if (queue !== undefined) over.abort();
       else
@@ -91,6 +96,7 @@ export async function findV2Lock(
           over.abort();
         });
     } catch (error) {
+      end(over.signal.aborted ? 'canceled' : () => errorText(error));
       failure = `${endpoint.host}: ${errorText(error)}`;
     }
   };
@@ -119,7 +125,7 @@ export async function findV2Lock(
 
 interface LookTools {
   readonly clock: Clock;
-  readonly log: Pick<Log, 'warning'>;
+  readonly log: Pick<Log, 'warning' | 'trace'>;
   /** Gets the warning that no member has told. It is not logged here, because it matters only if the lock is then held. */
   readonly onUnknown: (warning: Diagnostic) => void;
 }
@@ -131,7 +137,7 @@ export async function lookForV2Lock(
   { clock, log, onUnknown }: LookTools,
   deadlineMs: number,
 ): Promise<{ readonly key: string; readonly value: string } | undefined> {
-  const found = await findV2Lock(config, lockName, clock, deadlineMs);
+  const found = await findV2Lock(config, lockName, clock, deadlineMs, log);
   if (found?.key === undefined) {
     if (found !== undefined) onUnknown(found);
     return undefined;

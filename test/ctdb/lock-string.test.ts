@@ -9,8 +9,12 @@ import { forceRecoveries } from './support/recoveries.ts';
 import { waitFor } from '../support/wait.ts';
 
 void describe('the lock string of CTDB 4.17', () => {
-  for (const lockArguments of ['-v', '-vvv']) {
-    void it(`may end in ${lockArguments}, and what the helper says stands whole in the log`, async () => {
+  for (const [lockArguments, further] of [
+    ['-v', []],
+    ['-vv', ['info-config']],
+    ['-vvv', ['info-config', 'info-call']],
+  ]) {
+    void it(`may end in ${lockArguments}, and what the helper says stands whole in the log`, async (t) => {
       await using etcd = await startEtcd();
       await using ctdb = await CtdbCluster.start({ etcd, lockArguments });
       await ctdb.allOk();
@@ -27,11 +31,11 @@ void describe('the lock string of CTDB 4.17', () => {
       await judge.assertTidy(await ctdb.allOk());
       judge.assertNoComplaint();
       const said = ctdb.nodes.flatMap((node) => node.log.grep(/ \[[a-z-]+\]$/));
-      for (const id of ['info-took', 'info-released', 'info-held'])
-        assert.ok(
-          said.some(({ text }) => text.endsWith(`[${id}]`)),
-          id,
-        );
+      for (const id of ['info-took', 'info-released', 'info-held', ...further]) {
+        const lines = said.filter(({ text }) => text.endsWith(`[${id}]`));
+        assert.notDeepEqual(lines, [], id);
+        for (const { text } of lines.slice(0, 3)) t.diagnostic(text);
+      }
       for (const { text } of said) assert.ok(text.length < 1_000, text);
     });
   }

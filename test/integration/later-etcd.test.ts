@@ -41,7 +41,7 @@ void describe('etcd 3.6', () => {
     const clock = makeRealClock();
     const tools = {
       clock,
-      log: { warning: (id) => assert.fail(id) },
+      log: { trace() {}, warning: (id) => assert.fail(id) },
       onUnknown: ({ id }) => assert.fail(id),
     };
     assert.equal(await lookForV2Lock(config, 'X', tools, clock.now() + 2_000), undefined);

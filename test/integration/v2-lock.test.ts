@@ -55,7 +55,7 @@ const findAt = async (endpoints, wishes = {}, by = clock) => {
   let node;
   let unknown;
   const onUnknown = ({ id }) => (unknown = id);
-  const log = { warning: (_, text) => ([, node] = /node (\d+)/.exec(text) ?? []) };
+  const log = { trace() {}, warning: (_, text) => ([, node] = /node (\d+)/.exec(text) ?? []) };
   const config = configWith({ endpoints, ...wishes });
   const found = await lookForV2Lock(config, 'SMB', { clock: by, log, onUnknown }, by.now() + 2_000);
   return found ? [found.key, node] : unknown;
