@@ -32,6 +32,7 @@ const TEXT = { isFreeText: true, read: (text: string) => text };
 // A relative path would name two files: CTDB starts the helper in `/`, and an administrator elsewhere.
 const FILE = {
   want: 'an absolute path',
+  none: /^None$/i, // Python's word for no value
   isFreeText: true,
   read: (text: string) => (text.startsWith('/') ? text : undefined),
 };
