@@ -18,3 +18,9 @@ export function describeNodesDown(nodes: readonly NodeStatus[], known?: readonly
     })
     .join(', ');
 }
+
+/**
+ * The condition of each advice to restart CTDB. A cluster serves on while no node can connect to etcd. But the fences then stop
+ * all other nodes when one is down, and none comes back.
+ */
+export const ONCE_ETCD_WORKS = 'once check can read the lock on all nodes';

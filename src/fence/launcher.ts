@@ -39,7 +39,7 @@ until began=$(date +%s); "$@" 2>&3 3>&- 4<&-; do
   status=$?
   [ -d "/proc/$CTDBD" ] || exit
   case $status in
-    2 | 126 | 127) say "Cannot start the fence: its program exits with $status; restart CTDB on this node"; exit ;;
+    2 | 126 | 127) say "Cannot start the fence: its program exits with $status; install the package again, then run ctdb recover"; exit ;;
   esac
   say "The fence has ended with status $status, and is started again"
   quick=$(($(date +%s) - began < 10 ? quick + 1 : 0))

@@ -20,7 +20,7 @@ export const WAITS_FOR_PEERS: Diagnostic = {
   id: 'net-silent',
   message: 'the member accepts connections and answers none: it waits for its peers, or is stalled',
   remedy:
-    'start or join the other members, and open their peer port between them, usually 2380; restart a stalled member',
+    'start or join the other members, and open their peer port between them, usually 2380; if they are healthy, restart this one, and replace it if it stays silent',
 };
 
 /** How far a connection came. */

@@ -67,6 +67,34 @@ for (const [version, release] of Object.entries({ 4.17: 'bookworm', 4.22: 'trixi
   );
 }
 
+stage(
+  'all nodes lose their key, with the bare lock string',
+  async () => ({ ...(await asJoined({})), lockArguments: '' }),
+  (scene) =>
+    scene('check advises a repair and no stop, and all addresses stay', async (trial, _, test) => {
+      const { ctdb, leader } = trial;
+      const addresses = () => Promise.all(ctdb.nodes.map((node) => node.publicAddresses()));
+      const before = await addresses();
+      await trial.untilReadyToRecover();
+      for (const node of ctdb.nodes) trial.defer(await SICKNESSES['a missing key'](node));
+      await tell(leader, 'recover');
+      for (const node of ctdb.nodes) {
+        const look = async () => {
+          const { results } = JSON.parse((await node.run(HELPER, ['check', '--json'], 60_000)).stdout);
+          return results.some(({ id }) => id === 'ctdb-recovery-fails') && results;
+        };
+        const results = await waitFor('recoveries fail', look, { withinMs: 60_000 });
+        const advice = results.flatMap(({ remedy }) => remedy ?? []).join(' | ');
+        test.diagnostic(advice);
+        assert.doesNotMatch(advice, /(stop|restart) ctdb|ctdb stopped/i);
+      }
+      assert.deepEqual(await addresses(), before);
+      await trial.end();
+      await trial.awaitLine(RECOVERED, [leader]);
+      assert.deepEqual([await addresses(), trial.stops()], [before, []]);
+    }),
+);
+
 stage('check, with the bare lock string', { ...WITHOUT_SMBD, lockArguments: '' }, (scene) => {
   const alarms = ({ nodes }) =>
     Promise.all(

@@ -22,6 +22,7 @@ import { ADDRESS_DROP_IN, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
 import type { Plan } from '../../setup/plan.ts';
 import { planOldHandoverUnit, planWholeFile } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
+import { ONCE_ETCD_WORKS } from '../nodes-down.ts';
 import {
   addressDropIn,
   ctdbConfOf,
@@ -96,7 +97,10 @@ export async function planCtdbNode(
     ? ["start Pacemaker's CTDB resource", "restart Pacemaker's CTDB resource"]
     : ['systemctl enable --now ctdb', 'systemctl restart ctdb'];
   if (!isRunning) plan.next.push(`${start}, once all nodes have joined`);
-  else plan.next.push(changes.includes(true) ? `${restart}, one node at a time` : `${PROGRAM} check`);
+  else
+    plan.next.push(
+      changes.includes(true) ? `${restart}, one node at a time, ${ONCE_ETCD_WORKS}` : `${PROGRAM} check`,
+    );
 }
 
 async function requirePrograms(run: RunCommand): Promise<void> {

@@ -3,6 +3,7 @@ import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import type { HolderRecord } from '../../../lock/holder-record.ts';
 import { nodeName } from '../../node-name.ts';
+import { ONCE_ETCD_WORKS } from '../../nodes-down.ts';
 import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
 import { isFree } from './holder.ts';
 import { addressesInUse, IF_REFUSED, isAlone } from './nodes.ts';
@@ -64,7 +65,7 @@ export function* checkDaemon(facts: Facts): Findings {
     yield warning(
       'ctdb-restart',
       `CTDB is running with ${daemon.lock || 'no cluster lock'}, which is not the ${conf.option} in "${conf.path}"`,
-      'set the same cluster lock on all nodes, and restart CTDB on all of them',
+      `set the same cluster lock on all nodes, and restart CTDB on all together${ctdb.lockString.kind === 'helper' ? `, ${ONCE_ETCD_WORKS}` : ''}`,
     );
 }
 
@@ -97,7 +98,7 @@ export function* checkLeader(facts: Facts): Findings {
     yield problem(
       'ctdb-rival',
       `CTDB's leader is ${nodeName({ pnn: leaderWhileFree.pnn }, knownNodes)}, but the lock that this node is set up for is free: the leader uses a different lock (split brain)`,
-      'set hosts, netbios_name, lock_prefix and locks_dir to the same on all nodes, and restart CTDB on the leader if you have changed them there',
+      'set hosts, netbios_name, lock_prefix and locks_dir to the same on all nodes; if only the leader had wrong ones, restart CTDB there; if all nodes have new ones, undo that, or restart CTDB on all together',
     );
   if (leaderWhileFree?.kind === 'none')
     yield problem(

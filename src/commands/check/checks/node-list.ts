@@ -3,6 +3,7 @@ import { PROGRAM } from '../../../cli/table.ts';
 import type { CtdbNode } from '../../../ctdb/tool/nodes.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { nodeName } from '../../node-name.ts';
+import { ONCE_ETCD_WORKS } from '../../nodes-down.ts';
 import { detail, type Findings, warning } from '../finding.ts';
 import { addressesInUse } from './nodes.ts';
 
@@ -38,7 +39,7 @@ export function* checkNodeList(facts: Facts): Findings {
       'ctdb-reload',
       `ctdbd has not read its changed list of nodes: it ${unloaded}`,
       isRenumbered
-        ? 'restart CTDB on all nodes at once, or undo the change: a running ctdbd cannot change the address of a number'
+        ? `a running ctdbd cannot change the address of a number: undo the change, or restart CTDB on all nodes together, ${ONCE_ETCD_WORKS}`
         : 'run ctdb reloadnodes here, once all nodes have the new list',
     );
     return;

@@ -9,7 +9,7 @@ import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
 import { inspectFenceRisks } from '../../../../src/inspect/fence-risks.ts';
 import { healthyFacts } from '../../../support/facts.ts';
 
-function factsOf({ config, tunables, risks, report, ctdb }) {
+function factsOf({ config, tunables, risks, report, ctdb, isWithoutEtcd }) {
   const facts = healthyFacts();
   Object.assign(facts.config, { fence: true, refreshMs: 1_000, ...config });
   Object.assign(facts.ctdb, { tunables: { ...DEFAULT_TUNABLES, ...tunables }, ...ctdb });
@@ -18,6 +18,7 @@ function factsOf({ config, tunables, risks, report, ctdb }) {
   facts.ctdb.conf.leaderTimeoutS = undefined;
   return {
     ...facts,
+    view: isWithoutEtcd ? undefined : facts.view,
     fenceReport: report,
     fenceRisks: { tcp: DEFAULT_TCP, shares: { caching: [] }, ...risks },
   };
@@ -34,6 +35,7 @@ const UNREADABLE = { shares: { caching: [], unknown: { source: 'ceph.conf', clau
 const stopped = (isThisNode) => ({ roles: [{ pnn: 0, isThisNode, isStopped: true, isInactive: true }] });
 const SLOW = { ttlMs: 300_000, refreshMs: 30_000 };
 const FENCED = { fenced: { cause: 'fence-ctdbd', reason: 'it hangs', since: 'noon' } };
+const NO_ETCD = { fenced: { ...FENCED.fenced, cause: 'fence-no-etcd' } };
 const failed = (count, agoMs) => ({
   failedRecoveries: { count, at: new Date(healthyFacts().wallNowMs - agoMs).toISOString() },
 });
@@ -92,10 +94,15 @@ for (const [changes, ids, text = /^/] of [
   [{ risks: UNREADABLE }, 'samba-unknown', /denied(?!.*testparm)/],
 
   [{ report: failed(1, 0) }, ''],
-  [{ report: failed(2, 35_000) }, 'ctdb-recovery-fails', /systemctl stop ctdb/],
+  [{ report: failed(2, 35_000) }, 'ctdb-recovery-fails', /repair.*if .*only one.*systemctl stop ctdb/],
+  [{ report: failed(2, 0), isWithoutEtcd: true }, 'ctdb-recovery-fails', /^(?!.*stop).*repair.*etcd/],
+  [{ ctdb: { fenceProgram: { state: 'outdated' } } }, 'fence-outdated', /restart.*read the lock/],
+  [{ ctdb: { daemon: { state: 'running', lock: '/file' } } }, 'ctdb-restart', /restart.*read the lock/],
   [{ report: failed(9, 90_000) }, ''],
 
   [{ report: FENCED }, 'ctdb-fenced', /noon.*it hangs.*fence-ctdbd/],
+  [{ report: NO_ETCD }, 'ctdb-fenced', /hosts.*stop CTDB/],
+  [{ report: NO_ETCD, isWithoutEtcd: true }, 'ctdb-fenced', /^(?!.*stop CTDB)/],
   [{ report: { unread: 'denied' }, ctdb: { fence: { state: 'running', pid: 7 } } }, 'fence-unknown'],
 ])
   test(`${JSON.stringify(changes)} gives ${ids || 'no warning'}`, () => {
