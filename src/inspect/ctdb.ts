@@ -46,7 +46,7 @@ export interface CtdbFacts {
   readonly daemon?: NoAnswer | { readonly state: 'running'; readonly lock: string };
   /** Read only while ctdbd does not run. */
   readonly service?: CtdbService | undefined;
-  /** Read only while another host holds the lock. */
+  /** Read only while a helper holds the lock. */
   readonly leader?: CtdbLeader | undefined;
   /** Those of the running ctdbd, or else those in its files. Undefined when they cannot be read. */
   readonly tunables?: Tunables | undefined;
@@ -77,12 +77,11 @@ export async function inspectCtdb(
   { config, view }: ConfigFacts & HolderFacts,
   system: System,
 ): Promise<CtdbFacts> {
-  const { run, host } = system;
+  const { run } = system;
   const lockString = parseLockString(conf.lock);
   if (conf.unread?.why === 'forbidden') return { conf, lockString };
   const isUnset = conf.unread === undefined && conf.refused === undefined && conf.lock === '';
-  const isHeldElsewhere = (view?.contenders[0]?.record?.host ?? host.hostName) !== host.hostName;
-  const daemon = await inspectDaemon(conf, isHeldElsewhere, system);
+  const daemon = await inspectDaemon(conf, Boolean(view?.contenders[0]?.record), system);
   return {
     conf,
     lockString,

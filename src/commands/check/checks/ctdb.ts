@@ -108,13 +108,14 @@ export function* checkLeader(facts: Facts): Findings {
     );
   const holder = view?.contenders[0];
   if (!holder?.record || ctdb?.leader?.kind !== 'none') return;
-  if (wallNowMs - Date.parse(holder.record.since) < ELECTION_MS) return;
+  // After a clock was set back, the lock seems to be taken in the future.
+  if (Math.abs(wallNowMs - Date.parse(holder.record.since)) < ELECTION_MS) return;
   const [cause, remedy] = rivalOf(holder.record, facts);
   const message = `CTDB here has no leader, and the lock is held by ${describeContender(holder, knownNodes)}`;
   yield problem('ctdb-rival', `${message}: ${cause}`, remedy);
 }
 
-function rivalOf({ addresses }: HolderRecord, facts: Facts): [cause: string, remedy: string] {
+function rivalOf({ addresses, host }: HolderRecord, facts: Facts): [cause: string, remedy: string] {
   const otherCluster = 'if the holder belongs to another cluster, give that cluster its own --directory';
   const inUse = addressesInUse(facts);
   if (inUse.length > 0 && addresses?.some((address) => inUse.includes(address)) === false)
@@ -122,9 +123,14 @@ function rivalOf({ addresses }: HolderRecord, facts: Facts): [cause: string, rem
       'ctdbd here does not know that node, which is retired, new, or of another cluster with the same name',
       `stop CTDB there; ${otherCluster}`,
     ];
+  if (host === facts.hostName)
+    return [
+      'the recovery daemon hangs here, as after the clock was set back',
+      `check the clock; if this lasts for a minute, restart CTDB here, ${ONCE_ETCD_WORKS}`,
+    ];
   if (isAlone(facts)) return ['that node does not let this one in', IF_REFUSED];
   return [
     'ctdbd hangs there, the nodes do not reach each other, or another cluster uses the same name',
-    `check CTDB there and the network between the nodes; ${otherCluster}`,
+    `run check there, and test the network between the nodes; ${otherCluster}`,
   ];
 }

@@ -327,6 +327,16 @@ const ROWS = [
   ],
   ['problem ctdb-rival', set({ 'ctdb.leader': { kind: 'none' } })],
   ['', (facts) => set({ 'ctdb.leader': { kind: 'none' }, wallNowMs: facts.wallNowMs - 40_000 })(facts)],
+  [
+    'problem ctdb-rival',
+    (facts) =>
+      set({
+        'ctdb.leader': { kind: 'none' },
+        hostName: facts.view.contenders[0].record.host,
+        wallNowMs: facts.wallNowMs - 3_600_000,
+      })(facts),
+    /clock/,
+  ],
 
   [
     'note times-watchdog, warning members-one',
