@@ -92,6 +92,21 @@ void describe('on a cluster of three nodes', () => {
     assert.deepEqual(found, ['warning ctdb-keepalive-differs']);
   });
 
+  void it('a holder whose recovery daemon hangs is a problem on its own node too', async () => {
+    const { pid } = leader.recoverd();
+    sendSignal(pid, 'SIGSTOP');
+    try {
+      // A new holder is given 30 s, and the fence ends this one after 40 s.
+      const isTold = async () => (await complaints(leader)).includes('problem ctdb-rival');
+      await waitFor('check tells of it', isTold, { withinMs: 40_000 });
+    } finally {
+      sendSignal(pid, 'SIGCONT');
+    }
+    leader = await bed.ctdb.allOk();
+    [node] = bed.ctdb.others(leader);
+    assert.deepEqual(await complaints(leader), []);
+  });
+
   void it('a node that is down is a warning', async () => {
     const [gone] = bed.ctdb.others(leader, node);
     await gone.ctdb('shutdown');

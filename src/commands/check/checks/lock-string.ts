@@ -8,6 +8,7 @@ import { formatLockString } from '../../../ctdb/files/lock-string.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { lockDirectory } from '../../../lock/lock-key.ts';
+import { ONCE_ETCD_WORKS } from '../../nodes-down.ts';
 import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
 import { clusterIdsOf } from './cluster.ts';
 import { isNodeLocal } from './store.ts';
@@ -19,6 +20,8 @@ export function* checkLockString(facts: Facts): Findings {
   const { path, unread, refused, option, lock } = conf;
   const wanted = wantedLockString(facts, ctdb);
   const remedy = howToSet(wanted, ctdb);
+  const when = facts.view === undefined ? `${ONCE_ETCD_WORKS}, and ` : '';
+  const change = wanted === undefined ? remedy : `${when}with CTDB stopped on all nodes, ${remedy}`;
   const mistake = mistakeIn(ctdb);
   if (unread?.why === 'absent') {
     const line = wanted === undefined ? '' : `; the line for it is cluster lock = ${wanted}`;
@@ -35,18 +38,13 @@ export function* checkLockString(facts: Facts): Findings {
     yield warning(
       'ctdb-other',
       `"${path}" is not migrated yet: CTDB keeps its lock ${lockString.kind === 'file' ? 'in the file' : 'with'} ${lock}`,
-      `with CTDB stopped on all nodes, ${remedy}`,
+      change,
     );
   else {
     const found = [...program(lockString.program, ctdb), ...otherConfig(facts, ctdb)];
     yield* found;
     if (found.every(({ verdict }) => verdict === 'note'))
-      yield* identity(
-        lockString.choice.given,
-        facts,
-        ctdb,
-        wanted === undefined ? remedy : `with CTDB stopped on all nodes, ${remedy}`,
-      );
+      yield* identity(lockString.choice.given, facts, ctdb, change);
   }
 }
 
@@ -157,7 +155,7 @@ function* program(path: string, { program: kind }: CtdbFacts): Findings {
     yield warning(
       'ctdb-script',
       `not migrated yet: "${path}" is a script, such as Samba's own helper, and not this program`,
-      'with CTDB stopped on all nodes, install the package ctdb-etcd-lock, and name /usr/libexec/ctdb/ctdb_etcd_lock in the line',
+      `${ONCE_ETCD_WORKS}, and with CTDB stopped on all, install the package ctdb-etcd-lock, and name /usr/libexec/ctdb/ctdb_etcd_lock in the line`,
     );
   if (kind === 'copy') yield note('ctdb-copy', `CTDB runs "${path}", and this check runs from another file`);
 }
