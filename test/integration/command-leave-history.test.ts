@@ -5,7 +5,14 @@ import { describe, test } from 'node:test';
 import { shellWord } from '../../src/base/shell-word.ts';
 import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
 import { makeSite } from '../support/join-network.ts';
-import { PREVIOUS, RELEASE_1_3, RELEASE_1_4, RELEASE_1_5, RELEASE_1_6 } from '../support/previous-release.ts';
+import {
+  PREVIOUS,
+  RELEASE_1_3,
+  RELEASE_1_4,
+  RELEASE_1_5,
+  RELEASE_1_6,
+  RELEASE_1_7,
+} from '../support/previous-release.ts';
 
 const LEAVE = 'ctdb_etcd_lock leave';
 const WITHOUT_MEMBER = ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2'];
@@ -97,7 +104,15 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3
     assert.deepEqual(await filesOf(node), bare);
   });
 
-  for (const release of [undefined, RELEASE_1_3, RELEASE_1_4, RELEASE_1_5, RELEASE_1_6, PREVIOUS])
+  for (const release of [
+    undefined,
+    RELEASE_1_3,
+    RELEASE_1_4,
+    RELEASE_1_5,
+    RELEASE_1_6,
+    RELEASE_1_7,
+    PREVIOUS,
+  ])
     test(
       `gives back the keys and the drop-in of a site${release ? `, also after release ${release.version}` : ''}`,
       { skip: release?.lacking },

@@ -10,6 +10,7 @@ import {
   RELEASE_1_4,
   RELEASE_1_5,
   RELEASE_1_6,
+  RELEASE_1_7,
 } from '../support/previous-release.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -133,6 +134,7 @@ describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     [RELEASE_1_4, 'a site', SITE, WITHOUT_MEMBER, false],
     [RELEASE_1_5, 'a site', SITE, WITHOUT_MEMBER, false],
     [RELEASE_1_6, 'a site', SITE, WITHOUT_MEMBER, false],
+    [RELEASE_1_7, 'a site', SITE, WITHOUT_MEMBER, false],
     [PREVIOUS, 'a site', SITE, WITHOUT_MEMBER, false],
   ])
     test(`undoes the join of release ${release.version} on ${what}`, { skip: release.lacking }, async () => {

@@ -65,6 +65,9 @@ export const RELEASE_1_5 = new Release('1.5.0', '818db5f17e7c4efda3f307003a5dc5b
 /** The last release whose members refuse a peer that sends from a public IPv4 address. */
 export const RELEASE_1_6 = new Release('1.6.0', '33c4314d72947f79b26b43ff8eadb52825ba1f01');
 
+/** The last release whose helper does not tell the fence which lock it has checked. */
+export const RELEASE_1_7 = new Release('1.7.0', 'd97b64972883c74634c2e9ac97cee9f6fa72432b');
+
 /** The releases that this one has to share a lock with, oldest first. */
 export const RELEASES = [
   new Release('1.1.0', 'b9708192793047c67bdba1890585b347d020d059'),
@@ -73,7 +76,8 @@ export const RELEASES = [
   RELEASE_1_4,
   RELEASE_1_5,
   RELEASE_1_6,
-  new Release('1.7.0', 'd97b64972883c74634c2e9ac97cee9f6fa72432b'),
+  RELEASE_1_7,
+  new Release('1.8.0', '6efbb9e8393ff08e8562e359e73742298844442f'),
 ];
 
 /** The latest of them. */
