@@ -119,6 +119,8 @@ export class Machine {
   async bind(directory, path) {
     mkdirSync(join(this.root, path));
     await runChecked('mount', ['--bind', directory, join(this.root, path)]);
+    // The first share wants its storage in fstab. The mount is there before each boot, so systemd never makes it.
+    appendFileSync(join(this.root, 'etc/fstab'), `none ${path} none noauto 0 0\n`);
   }
 
   /** Copies a file into /root. */

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';
+import { runChecked } from '../support/processes.ts';
 import { firstLoggedAtMs, Machine } from './machine.ts';
 
 // A type of file system that can be mounted only while /storage-is-up exists. With /storage-leaves-mount it fails
@@ -35,6 +36,7 @@ for (const [title, release] of [
     after(() => node.destroy());
 
     const followPage = (paths) => node.run(blockFor('share-unit', paths));
+    const units = () => node.run('cd /etc/systemd/system; cat ctdb-storage.target ctdb.service.d/site.conf');
     const untilRunning = () =>
       node.until('systemctl is-active ctdb; ctdb runstate first_recovery startup running');
 
@@ -148,8 +150,6 @@ for (const [title, release] of [
     test('the block changes nothing if a further mount fails, or a unit would misread its path', async () => {
       await setUp('/srv/files');
       await node.run("mkdir -p /srv/bad; echo 'none /srv/bad nosuchfs noauto 0 0' >>/etc/fstab");
-      const units = () =>
-        node.run('cd /etc/systemd/system; cat ctdb-storage.target ctdb.service.d/site.conf');
       const earlier = await units();
       await assert.rejects(followPage('/srv/files /srv/bad'), /dependency job/);
       // In octal: the three quotes, the backslash, % and $.
@@ -158,6 +158,27 @@ for (const [title, release] of [
         await node.run(`mkdir ${path}`);
         assert.match(await paste('share-unit', path), /^Use paths without/m);
       }
+      assert.equal(await units(), earlier);
+    });
+
+    test('the block changes nothing for a mount that fstab lacks, and accepts a mount unit', async (t) => {
+      const unit = '/etc/systemd/system/srv-manual.mount';
+      t.after(() => node.run(`rm -f ${unit}`));
+      await setUp('/srv/files');
+      await node.run('mkdir /srv/manual; mount -t tmpfs none /srv/manual; mkdir /srv/manual/below');
+      const earlier = await units();
+      for (const paths of ['/srv/manual/below', '/srv/files /srv/manual'])
+        assert.equal(await paste('share-unit', paths), 'Put /srv/manual into /etc/fstab');
+      assert.equal(await units(), earlier);
+      await node.run(`printf '%s\\n' '[Mount]' What=none Where=/srv/manual Type=tmpfs >${unit}`);
+      assert.equal(await paste('share-unit', '/srv/manual'), 'CTDB will wait for /srv/manual');
+    });
+
+    test('the block changes nothing for an automount', async () => {
+      await setUpTwo();
+      await node.run('sed -i s/noauto/x-systemd.automount,x-systemd.idle-timeout=60/ /etc/fstab');
+      const earlier = await units();
+      assert.equal(await paste('share-unit', TWO_PATHS), 'Turn automount off for /srv/more files');
       assert.equal(await units(), earlier);
     });
 
@@ -234,6 +255,18 @@ for (const [title, release] of [
         assert.ok(status === 1 && output.includes(mount), output);
         await node.run(`${WATCH} releaseip; mount '${mount}'`);
       }
+    });
+
+    test('the watch covers a mount that hides an immutable directory, which stays so', async (t) => {
+      const chattr = (change) => runChecked('chattr', [change, join(node.root, 'srv/guarded')]);
+      await node.run('mkdir /srv/guarded');
+      await chattr('+i');
+      t.after(() => Promise.all([chattr('-i'), node.run(`rm -f ${WATCH}`)]));
+      await node.run('mount -t tmpfs none /srv/guarded');
+      assert.equal(await paste('watch-mounts', '/srv/guarded'), 'CTDB will watch /srv/guarded');
+      await node.run(`${WATCH} monitor; umount /srv/guarded`);
+      assert.equal((await node.try(`${WATCH} monitor`)).status, 1);
+      await assert.rejects(node.run('touch /srv/guarded/file'), /not permitted/);
     });
 
     test('the watch finds a mount whose name is not ASCII, also in the locale C', async (t) => {

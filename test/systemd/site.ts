@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
-import { runChecked } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { firstLoggedAtMs, Machine } from './machine.ts';
 
@@ -96,8 +95,7 @@ export class Site {
     const samba = this.storage === undefined ? '' : 'samba ethtool iptables openssh-server rsync';
     const node = await this.#makeMachine(`fs${number}`, number, `etcd-server etcd-client ${samba}`);
     if (this.storage === undefined) return node;
-    mkdirSync(join(node.root, 'srv/files'));
-    await runChecked('mount', ['--bind', this.storage, join(node.root, 'srv/files')]);
+    await node.bind(this.storage, '/srv/files');
     await node.run(`systemctl disable --now smbd nmbd\n${pageBlock('sh share-unit')}`);
     return node;
   }
