@@ -3,12 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { makeSandbox } from '../support/join-sandbox.ts';
-import { pageBlock } from '../support/page-blocks.ts';
 import { waitFor } from '../support/wait.ts';
 
 const CHANGELOG = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8');
 const ADD = /^```sh downgrade-1\.6\n(.*)/m.exec(CHANGELOG)[1];
-const REMOVE = pageBlock('sh remove-setting');
+const REMOVE = /^```sh remove-setting\n([^`]*)/m.exec(CHANGELOG)[1];
 const LOCAL = '/etc/ctdb-etcd/local.env';
 const OLD = 'ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION';
 const NEW = 'ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION';
@@ -41,6 +40,14 @@ describe('local.env', { skip: process.getuid() !== 0 && 'needs root' }, () => {
     await assert.rejects(node.run(joinWith('3.6.14')), /local\.env.*\[join-settings\]/);
     assert.equal(await node.files(), files);
     await node.run(`${REMOVE}${joinWith('3.6.14')}`);
+  });
+
+  test('loses the line also if its value is quoted, and keeps a false one', async () => {
+    using node = await makeSandbox('10.0.0.1');
+    const kept = `${OLD}="false"\nA=true\n`;
+    const removed = `${OLD}="true"\n${NEW}='true'\n ${OLD} = true\r\n`;
+    await node.run(`mkdir -p /etc/ctdb-etcd; cat >${LOCAL} <<'END'\n${removed}${kept}END`);
+    assert.equal(await node.run(`${REMOVE}cat ${LOCAL}`), kept);
   });
 
   test('is named by check only if both names have a value', async () => {
