@@ -108,7 +108,8 @@ void describe('verbosity', () => {
     await using bench = await LockBench.make(cluster, { hosts: members.join() });
     const calls = callsOf(await runToEnd(bench, { args: ['-vvv'] }));
     const firsts = members.map((one) => calls.find(({ member }) => member === one));
-    assert.match(firsts.map(({ outcome }) => outcome).join(), /refused,no answer.*,answered$/);
+    assert.match(firsts.map(({ outcome }) => outcome).join(), /refused,canceled,answered$/);
     assert.ok(firsts[1].ms > firsts[2].ms + 100, 'the silent one was given the hedge delay');
+    assert.ok(calls.some(({ member, outcome }) => member === silent.endpoint && /no answer/.test(outcome)));
   });
 });
