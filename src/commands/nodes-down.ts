@@ -24,3 +24,4 @@ export function describeNodesDown(nodes: readonly NodeStatus[], known?: readonly
  * all other nodes when one is down, and none comes back.
  */
 export const ONCE_ETCD_WORKS = 'once check can read the lock on all nodes';
+export const WITH_ALL_STOPPED = `${ONCE_ETCD_WORKS}, and with CTDB stopped on all`;

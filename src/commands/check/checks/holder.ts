@@ -2,6 +2,7 @@ import { shellWord } from '../../../base/shell-word.ts';
 import { isRenewalOverdue } from '../../../inspect/lock-view.ts';
 import { sinceRenewalMs } from '../../../lock/contention.ts';
 import { describeContender } from '../../contender.ts';
+import { WITH_ALL_STOPPED } from '../../nodes-down.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Finding, type Findings, finding, ok, problem, warning } from '../finding.ts';
 
@@ -62,7 +63,8 @@ export function* checkPythonLock({ pythonLock, view }: Facts): Findings {
   } else if (pythonLock) {
     const remedy = 'run the same helper on all nodes, and stop CTDB where the Python helper runs';
     // Alone, that holder is to be expected while a cluster changes its helper.
-    if (view?.contenders[0] === undefined) yield warning('python-lock', pythonLock.message, remedy);
+    if (view?.contenders[0] === undefined)
+      yield warning('python-lock', pythonLock.message, `${WITH_ALL_STOPPED}, give each the same helper`);
     else yield problem('python-lock', `${pythonLock.message}, and also in etcd v3: split brain`, remedy);
   }
 }

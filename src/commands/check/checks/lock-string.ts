@@ -8,7 +8,7 @@ import { formatLockString } from '../../../ctdb/files/lock-string.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { lockDirectory } from '../../../lock/lock-key.ts';
-import { ONCE_ETCD_WORKS } from '../../nodes-down.ts';
+import { WITH_ALL_STOPPED } from '../../nodes-down.ts';
 import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
 import { clusterIdsOf } from './cluster.ts';
 import { isNodeLocal } from './store.ts';
@@ -20,8 +20,7 @@ export function* checkLockString(facts: Facts): Findings {
   const { path, unread, refused, option, lock } = conf;
   const wanted = wantedLockString(facts, ctdb);
   const remedy = howToSet(wanted, ctdb);
-  const when = facts.view === undefined ? `${ONCE_ETCD_WORKS}, and ` : '';
-  const change = wanted === undefined ? remedy : `${when}with CTDB stopped on all nodes, ${remedy}`;
+  const change = wanted === undefined ? remedy : `${WITH_ALL_STOPPED}, ${remedy}`;
   const mistake = mistakeIn(ctdb);
   if (unread?.why === 'absent') {
     const line = wanted === undefined ? '' : `; the line for it is cluster lock = ${wanted}`;
@@ -155,7 +154,7 @@ function* program(path: string, { program: kind }: CtdbFacts): Findings {
     yield warning(
       'ctdb-script',
       `not migrated yet: "${path}" is a script, such as Samba's own helper, and not this program`,
-      `${ONCE_ETCD_WORKS}, and with CTDB stopped on all, install the package ctdb-etcd-lock, and name /usr/libexec/ctdb/ctdb_etcd_lock in the line`,
+      `${WITH_ALL_STOPPED}, install the package ctdb-etcd-lock, and name /usr/libexec/ctdb/ctdb_etcd_lock in the line`,
     );
   if (kind === 'copy') yield note('ctdb-copy', `CTDB runs "${path}", and this check runs from another file`);
 }

@@ -240,7 +240,7 @@ const ROWS = [
   ['problem ctdb-path', lock('!/usr/libexec/ctdb/ctdb_etcd_lok')],
   ['problem ctdb-path', lock('!/x/lock', { 'ctdb.program': 'missing' })],
   ['warning ctdb-other', lock('!/usr/bin/env lock')],
-  ['warning ctdb-other', lock('/lock', { view: undefined }), /read the lock.*CTDB stopped/],
+  ['warning ctdb-other', lock('/lock'), /read the lock.*CTDB stopped/],
   ['warning ctdb-other', lock('/lock', { directory: undefined }), /^(?!.*stopped)/],
   ['warning ctdb-other', lock('/lock', { leaderWhileFree: { kind: 'leader', pnn: 0 } })],
   ['warning ctdb-other', lock('/lock', { 'ctdb.conf.text': '# CTDB-RA:' }), /ctdb_recovery_lock/],
