@@ -10,7 +10,7 @@ import { listProcesses, unlessGone } from '../../src/process/process-table.ts';
 import { Authority } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
-import { addLogins, ROOT } from '../support/live-cluster.ts';
+import { addLogins, ROOT, setPassword } from '../support/live-cluster.ts';
 import { freePort } from '../support/ports.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
@@ -18,6 +18,19 @@ import { TcpProxy } from '../support/tcp-proxy.ts';
 const NODE_2_IS_LOST = { flags: [0, 0, 1], leader: null };
 
 let locks = 0;
+
+/** `hosts` is its plain port. `tlsSettings` lead to a second one, on which it listens if `hasTls`. */
+async function etcdWithPlainPort(hasTls) {
+  const ca = await Authority.make(await temporaryDirectory('checked'), 'ca');
+  const { certFile, keyFile } = await ca.issue();
+  const [port, secure] = [await freePort(), `https://127.0.0.1:${await freePort()}`];
+  const urls = `http://127.0.0.1:${port}${hasTls ? `,${secure}` : ''}`;
+  const etcd = await EtcdCluster.start({
+    args: [`--listen-client-urls=${urls}`, `--cert-file=${certFile}`, `--key-file=${keyFile}`],
+  });
+  etcd.member(0).clientPort = port;
+  return Object.assign(etcd, { tlsSettings: { hosts: secure, ca_cert: ca.certFile } });
+}
 
 void describe('the lock that the fence reads [real time]', { concurrency: 2 }, () => {
   const [etcd, otherEtcd] = [EtcdCluster.forSuite(), EtcdCluster.forSuite()];
@@ -136,26 +149,39 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
     ['has neither yet', false],
   ])
     test(`is read without a password in plain text when the file gets TLS and one, and etcd ${state}`, async (t) => {
-      const ca = await Authority.make(await temporaryDirectory('checked'), 'ca');
-      const { certFile, keyFile } = await ca.issue();
-      const [plain, secure] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
-      const urls = `http://${plain}${isReady ? `,https://${secure}` : ''}`;
-      await using own = await EtcdCluster.start({
-        args: [`--listen-client-urls=${urls}`, `--cert-file=${certFile}`, `--key-file=${keyFile}`],
-      });
-      own.member(0).clientPort = Number(plain.split(':')[1]);
-      await using relay = await TcpProxy.start(plain);
+      await using own = await etcdWithPlainPort(isReady);
+      await using relay = await TcpProxy.start(own.hosts);
       await using node = await startNode({ hosts: relay.endpoint }, undefined, own);
 
       const password = 'never-in-plain-text';
       if (isReady) await addLogins(own, { password });
       let seen = '';
       relay.onBytes = (bytes) => (seen += bytes.toString('latin1'));
-      await node.edit({ hosts: `https://${secure}`, ca_cert: ca.certFile, username: 'samba', password });
+      await node.edit({ ...own.tlsSettings, username: 'samba', password });
       assert.equal(await node.loseHolder(isReady ? ROOT : undefined), 'fence-other-side');
       t.diagnostic(`${seen.length} bytes on the plain port: ${[...new Set(seen.match(/[\w/-]{12,}/g))]}`);
       assert.deepEqual([seen.includes(node.name), seen.includes(password)], [true, false]);
     });
+
+  test('is read with a new password only by TLS, also if a plain connection is open', async () => {
+    await using own = await etcdWithPlainPort(true);
+    await using relay = await TcpProxy.start(own.hosts);
+    const login = { username: 'samba', password_file: join(await temporaryDirectory('login'), 'password') };
+    writeFileSync(login.password_file, 'old-password', { mode: 0o600 });
+    const prepare = () => addLogins(own, { password: 'old-password' });
+    await using node = await startNode({ hosts: relay.endpoint, ...login }, prepare, own);
+    let seen = '';
+    relay.onBytes = (bytes) => (seen += bytes.toString('latin1'));
+    node.set({ flags: [0, 1, 0], leader: null });
+    await node.until('it reads', () => seen.includes(node.name));
+
+    await node.edit({ ...own.tlsSettings, ...login });
+    writeFileSync(login.password_file, 'new-password');
+    await setPassword(own, 'samba', 'new-password', ROOT);
+    await node.rounds(4);
+    assert.equal(await node.loseHolder(ROOT), 'fence-other-side');
+    assert.deepEqual([seen.includes('old-password'), seen.includes('new-password')], [true, false]);
+  });
 
   test("stays if another node's check holds a wrong lock", async () => {
     await using node = await startNode();
