@@ -5,6 +5,7 @@ import { runAdmin } from '../support/admin-command.ts';
 import { checkLock } from '../support/check-lock.ts';
 import { makeSandbox } from '../support/join-sandbox.ts';
 import { LockBench } from '../support/lock-bench.ts';
+import { lacks } from '../support/namespaces.ts';
 
 test('status shows a holder, check and handover leave it alone, and release ends it', async () => {
   await using bench = await LockBench.alone();
@@ -29,7 +30,7 @@ test('status shows a holder, check and handover leave it alone, and release ends
 
 test(
   'init and join make a member that serves the lock, and leave takes it away',
-  { skip: process.getuid() !== 0 && 'needs root' },
+  { skip: lacks('sandbox') },
   async () => {
     using node = await makeSandbox('10.0.0.1');
     const lockString = () => node.run("grep -s 'cluster lock' /etc/ctdb/ctdb.conf || true");

@@ -6,7 +6,7 @@ import { LockBench } from '../support/lock-bench.ts';
 import { freePort } from '../support/ports.ts';
 import { run } from '../support/processes.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
-import { inPidNamespace } from '../support/namespaces.ts';
+import { inPidNamespace, lacks } from '../support/namespaces.ts';
 import { ANSWER_MS, assertWithin } from '../support/real-time.ts';
 import { TcpProxy } from '../support/tcp-proxy.ts';
 
@@ -83,18 +83,22 @@ void describe('an error', () => {
     assert.match(helper.stderrLines[0] ?? '', /lock_tll.*lock_ttl/);
   });
 
-  test('the parent has died before the helper looks, and PID 1 has adopted it', async () => {
-    await using bench = await LockBench.make(cluster);
-    const [command = '', ...args] = inPidNamespace('asInit');
-    // PID 1 is the outer shell. The orphan becomes the helper only when its parent has ended, and cat reads the answer.
-    const orphan = 'until grep -qx "PPid:.1" /proc/$$/status; do sleep 0.05; done; exec "$@"';
-    const script = '( sh -c "$0" sh "$@" & ) | cat; wait';
-    const words = [...args, 'sh', '-c', script, orphan, helperProgram(), '-c', bench.configFile];
-    const { stdout, stderr } = await run(command, words);
-    assert.equal(stdout, '3');
-    assert.match(stderr, /PID 1.* \[take-pid1\]$/m);
-    assert.deepEqual(await bench.leftovers(), []);
-  });
+  test(
+    'the parent has died before the helper looks, and PID 1 has adopted it',
+    { skip: lacks('pid') },
+    async () => {
+      await using bench = await LockBench.make(cluster);
+      const [command = '', ...args] = inPidNamespace('asInit');
+      // PID 1 is the outer shell. The orphan becomes the helper only when its parent has ended, and cat reads the answer.
+      const orphan = 'until grep -qx "PPid:.1" /proc/$$/status; do sleep 0.05; done; exec "$@"';
+      const script = '( sh -c "$0" sh "$@" & ) | cat; wait';
+      const words = [...args, 'sh', '-c', script, orphan, helperProgram(), '-c', bench.configFile];
+      const { stdout, stderr } = await run(command, words);
+      assert.equal(stdout, '3');
+      assert.match(stderr, /PID 1.* \[take-pid1\]$/m);
+      assert.deepEqual(await bench.leftovers(), []);
+    },
+  );
 });
 
 // Each mostly waits.

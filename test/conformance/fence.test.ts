@@ -14,6 +14,7 @@ import { formatHolder } from '../../src/lock/holder-record.ts';
 import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../support/control-contract.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
+import { inOwnNetwork, lacks } from '../support/namespaces.ts';
 import { freePort } from '../support/ports.ts';
 import { childrenOf, isRunning, processState, run, runChecked } from '../support/processes.ts';
 
@@ -153,25 +154,29 @@ void describe('the fence', { concurrency: 4 }, () => {
     assert.deepEqual(ctdbd.removedAddresses, []);
   });
 
-  test("leaves another service's later address in the same subnet, and the kernel's setting, as they were", async () => {
-    const script = `
+  test(
+    "leaves another service's later address in the same subnet, and the kernel's setting, as they were",
+    { skip: lacks('net') },
+    async () => {
+      const script = `
       setting=/proc/sys/net/ipv4/conf/lo/promote_secondaries
-      ip link set lo up; echo 0 >/proc/sys/net/ipv4/conf/all/promote_secondaries; echo 0 >$setting
+      echo 0 >/proc/sys/net/ipv4/conf/all/promote_secondaries; echo 0 >$setting
       for address in 10.99.0.7/24 10.99.0.8/24 fd00:99::7/64; do ip address add $address dev lo; done
       "$@"
       cat $setting; ip -oneline address | grep -o '[^ ]*99[^ ]*/'`;
-    let stdout;
-    const runApart = async (command, args) => {
-      const inNamespace = ['--map-root-user', '--net', 'sh', '-ec', script, 'sh'];
-      stdout = await runChecked('unshare', [...inNamespace, command, ...args]);
-      return { kind: 'exited', code: 0, stdout };
-    };
-    const result = await removeAddresses([...PUBLIC_ADDRESSES, '10.99.0.9'], runApart);
-    assert.deepEqual(
-      [result, stdout.split('\n').slice(-3)],
-      [{ removed: PUBLIC_ADDRESSES }, ['0', '10.99.0.8/', '']],
-    );
-  });
+      let stdout;
+      const runApart = async (command, args) => {
+        const [unshare, ...options] = inOwnNetwork('ip link set lo up');
+        stdout = await runChecked(unshare, [...options, 'sh', '-ec', script, 'sh', command, ...args]);
+        return { kind: 'exited', code: 0, stdout };
+      };
+      const result = await removeAddresses([...PUBLIC_ADDRESSES, '10.99.0.9'], runApart);
+      assert.deepEqual(
+        [result, stdout.split('\n').slice(-3)],
+        [{ removed: PUBLIC_ADDRESSES }, ['0', '10.99.0.8/', '']],
+      );
+    },
+  );
 
   test('tickles the clients in each round although one has no route, and says so once', async () => {
     const programs = `

@@ -8,9 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { checkLock } from '../support/check-lock.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { HelperBase } from '../support/helper-base.ts';
-
-/** A command in front of the parent that gives it a host name of its own. */
-const onHost = (name) => ['unshare', '--uts', 'sh', '-c', `hostname ${name} && exec "$@"`, 'sh'];
+import { lacks, onHost } from '../support/namespaces.ts';
 
 const ownAddress = Object.values(networkInterfaces())
   .flat()
@@ -45,7 +43,7 @@ void describe('two nodes', () => {
 
   test(
     'that are clones with one boot ID: the dead holder of one is not judged by the other',
-    { skip: process.getuid() !== 0 && 'needs root' },
+    { skip: lacks('uts') },
     async () => {
       const settings = { hosts: clusters[0].hosts, netbios_name: 'CLONES', lock_ttl: 120 };
       await using first = await HelperBase.make(settings, onHost('fs1'));

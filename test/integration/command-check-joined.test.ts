@@ -7,6 +7,7 @@ import { shellWord } from '../../src/base/shell-word.ts';
 import { runAdmin } from '../support/admin-command.ts';
 import { NEEDS_FUSE, withFuseOn } from '../support/fuse.ts';
 import { makeSandbox } from '../support/join-sandbox.ts';
+import { lacks } from '../support/namespaces.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
@@ -52,7 +53,7 @@ async function assertAtRisk(node, says, prefix) {
   assert.match(found[0].text, says);
 }
 
-describe('after join', { skip: process.getuid() !== 0 && 'needs root' }, () => {
+describe('after join', { skip: lacks('sandbox') }, () => {
   before(async () => {
     directory = await temporaryDirectory('bundles');
   });

@@ -6,6 +6,7 @@ import { parseNodes } from '../../src/bundle/cluster.ts';
 import { formatBundle, readBundle } from '../../src/bundle/format.ts';
 import { runAdmin } from '../support/admin-command.ts';
 import { makeSandbox } from '../support/join-sandbox.ts';
+import { lacks } from '../support/namespaces.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 let directory;
@@ -30,7 +31,7 @@ const PLAIN = ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2', 'fs3=10.0.0.3,ctdb-only
 const joinPlain = (name = 'plain') => join(`${name}/fs1`);
 const idsIn = (text) => text.match(/(?<=\[)join-\w+/g) ?? [];
 
-describe("join and CTDB's files", { skip: process.getuid() !== 0 && 'needs root' }, () => {
+describe("join and CTDB's files", { skip: lacks('sandbox') }, () => {
   before(async () => {
     directory = await temporaryDirectory('bundles');
     await init('plain', ...PLAIN);

@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { shellWord } from '../../src/base/shell-word.ts';
 import { makeSite } from '../support/join-network.ts';
 import { DONE } from '../support/join-sandbox.ts';
+import { lacks } from '../support/namespaces.ts';
 import { RELEASE_1_2 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -45,7 +46,7 @@ async function assertNoSecondHistory(nodes) {
   await Promise.all(nodes.map(neverStarts));
 }
 
-describe('members', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 }, () => {
+describe('members', { skip: lacks('sandbox'), concurrency: 3 }, () => {
   for (const [where, settings] of [
     ['in its usual place', ''],
     ['that local.env has moved', 'ETCD_DATA_DIR=/var/lib/ctdb-etcd-moved'],

@@ -5,6 +5,7 @@ import { shellWord } from '../../src/base/shell-word.ts';
 import { etcdProgram } from '../support/etcd-cluster.ts';
 import { makeSite } from '../support/join-network.ts';
 import { DONE } from '../support/join-sandbox.ts';
+import { lacks } from '../support/namespaces.ts';
 import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
 import { clockAhead } from './clock-ahead.ts';
 
@@ -29,7 +30,7 @@ async function assertRefused(node, id, command = node.join) {
   return stderr;
 }
 
-describe('join', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 }, () => {
+describe('join', { skip: lacks('sandbox'), concurrency: 3 }, () => {
   test('refuses a new member whose etcd is older than the cluster, or two releases ahead', async () => {
     using site = await makeSite();
     const [fs1] = await startCluster(site, THREE.slice(0, 1));

@@ -5,6 +5,7 @@ import { describe, test } from 'node:test';
 import { shellWord } from '../../src/base/shell-word.ts';
 import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
 import { makeSite } from '../support/join-network.ts';
+import { lacks } from '../support/namespaces.ts';
 import {
   PREVIOUS,
   RELEASE_1_3,
@@ -34,7 +35,7 @@ async function assertFails(node, id, command) {
   return stderr;
 }
 
-describe('leave', { skip: process.getuid() !== 0 && 'needs root', concurrency: 3 }, () => {
+describe('leave', { skip: lacks('sandbox'), concurrency: 3 }, () => {
   test('refuses while ctdbd hangs', async () => {
     using node = await makeNode();
     await node.run(`${node.join}; mkfifo /run/reclock`);

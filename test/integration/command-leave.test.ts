@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { shellWord } from '../../src/base/shell-word.ts';
 import { DONE, WOULD, makeSandbox } from '../support/join-sandbox.ts';
+import { lacks } from '../support/namespaces.ts';
 import {
   PREVIOUS,
   RELEASE_1_2,
@@ -39,7 +40,7 @@ const stateOf = async (node) => [
   await node.run('cat /etc/passwd /etc/group; ls /etc/ctdb-etcd /etc/systemd/system 2>&1 || true'),
 ];
 
-describe('leave', { skip: process.getuid() !== 0 && 'needs root' }, () => {
+describe('leave', { skip: lacks('sandbox') }, () => {
   before(async () => (directory = await temporaryDirectory('leave')));
 
   test('asks, refuses while CTDB has this lock, warns of the quorum, and gives a bare node back', async () => {

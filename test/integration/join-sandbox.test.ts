@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { etcdProgram, LATEST_RELEASE } from '../support/etcd-programs.ts';
+import { lacks } from '../support/namespaces.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
@@ -30,13 +31,13 @@ chroot . env -u TMPDIR -u ETCD_RELEASE ETCD=/etcd/etcd /checkout/node_modules/.b
 files`;
 
 const LINKS = ['/var', '/var/lib', '/var/lib/ctdb-etcd', '/etc/ctdb', '/etc/systemd/system', '/usr/libexec'];
-const AS_ROOT = { skip: process.getuid() !== 0 && 'needs root' };
+const OPTIONS = { skip: lacks('sandbox') };
 
 for (const [where, change] of [
   ...LINKS.map((link) => [`where ${link} is a link`, `mv ${link} /moved; ln -s /moved ${link}`]),
   ['in a chroot', 'mkdir moved inner; mount --rbind / inner; cd inner'],
 ])
-  test(`join in the sandbox changes no file ${where}`, AS_ROOT, async () => {
+  test(`join in the sandbox changes no file ${where}`, OPTIONS, async () => {
     const etcd = dirname(etcdProgram(LATEST_RELEASE, 'etcd'));
     const args = ['--mount', 'bash', '-ec', MAKE_ROOT, 'bash', CHECKOUT, etcd, change, JOIN];
     const cwd = await temporaryDirectory('root');

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { makeSandbox } from '../support/join-sandbox.ts';
+import { lacks } from '../support/namespaces.ts';
 import { waitFor } from '../support/wait.ts';
 
 const CHANGELOG = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8');
@@ -31,7 +32,7 @@ async function isWarned(node) {
   );
 }
 
-describe('local.env', { skip: process.getuid() !== 0 && 'needs root' }, () => {
+describe('local.env', { skip: lacks('sandbox') }, () => {
   test('with the line of a downgrade makes join refuse the step to etcd 3.6, until the line is removed', async () => {
     using node = await memberWith('3.5.32');
     await node.run(ADD);

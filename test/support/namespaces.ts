@@ -1,4 +1,16 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { getuid } from 'node:process';
+
+/** Why this machine forbids a kind of namespace that test/allows.sh knows; false when it allows it. For `skip`. */
+export function lacks(kind) {
+  const { status, stdout, stderr, error } = spawnSync(join(import.meta.dirname, '../allows.sh'), [kind], {
+    encoding: 'utf8',
+  });
+  if (status === 0) return false;
+  if (status === 1 && stdout !== '') return stdout.trim();
+  throw error ?? new Error(`test/allows.sh ${kind}: ${stderr}`);
+}
 
 /** Options for an `unshare` that otherwise needs root: a user namespace in which the caller is root. */
 const AS_ROOT = getuid?.() === 0 ? [] : ['--map-root-user'];
@@ -12,6 +24,11 @@ export function inPidNamespace(as) {
   const unshare = ['unshare', ...AS_ROOT, '--pid', '--fork', '--kill-child', ...proc];
   // The shell must not exec its only command, which it would do with the last one.
   return as === 'asInit' ? unshare : [...unshare, 'sh', '-c', '"$@"; exit $?', 'sh'];
+}
+
+/** A command in front of another that gives it a host name of its own. */
+export function onHost(name) {
+  return ['unshare', ...AS_ROOT, '--uts', 'sh', '-c', `hostname ${name} && exec "$@"`, 'sh'];
 }
 
 /** A command in front of another that may call chroot(2). */

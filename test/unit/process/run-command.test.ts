@@ -4,7 +4,7 @@ import { chmodSync, closeSync, openSync, readFileSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeRunCommand } from '../../../src/process/run-command.ts';
-import { inOwnMounts } from '../../support/namespaces.ts';
+import { inOwnMounts, lacks } from '../../support/namespaces.ts';
 import { isRunning, runChecked, temporaryDirectory } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
 
@@ -116,19 +116,23 @@ test('a command that does not end is killed at its limit, with all that it has s
   await waitFor('both are gone', () => !pids.some(isRunning));
 });
 
-test('a timeout is no answer where timeout(1) exits with a status, as that of uutils does', async () => {
-  const module = new URL('../../../src/process/run-command.ts', import.meta.url);
-  const ask = `const { makeRunCommand } = await import('${module}');
+test(
+  'a timeout is no answer where timeout(1) exits with a status, as that of uutils does',
+  { skip: lacks('mount') },
+  async () => {
+    const module = new URL('../../../src/process/run-command.ts', import.meta.url);
+    const ask = `const { makeRunCommand } = await import('${module}');
     console.log((await makeRunCommand({})('true', [], 100)).kind);`;
-  for (const status of [124, 137]) {
-    script('uutils', `sleep $3; exit ${status}`);
-    const [program, ...args] = inOwnMounts(`mount --bind ${directory}/uutils /usr/bin/timeout`);
-    const stdout = await runChecked(program, [...args, process.execPath, '-e', ask]);
-    assert.equal(stdout, 'timeout\n');
-  }
-  script('early', 'exit 124');
-  assert.equal((await run('early')).code, 124);
-});
+    for (const status of [124, 137]) {
+      script('uutils', `sleep $3; exit ${status}`);
+      const [program, ...args] = inOwnMounts(`mount --bind ${directory}/uutils /usr/bin/timeout`);
+      const stdout = await runChecked(program, [...args, process.execPath, '-e', ask]);
+      assert.equal(stdout, 'timeout\n');
+    }
+    script('early', 'exit 124');
+    assert.equal((await run('early')).code, 124);
+  },
+);
 
 test('what a command leaves behind ends with it', async () => {
   script('parent', 'sleep 600 & echo $!');
