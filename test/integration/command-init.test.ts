@@ -11,10 +11,13 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { numberedNodesOf } from '../../src/bundle/cluster.ts';
 import { readBundle, readCluster } from '../../src/bundle/format.ts';
 import { runAdmin } from '../support/admin-command.ts';
+import { makeSandbox } from '../support/join-sandbox.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
+import { lacks } from '../support/namespaces.ts';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 
 const NODES = ['fs1=10.0.0.1', 'fs2=10.0.0.2', 'vote=10.0.0.3,etcd-only', 'fs4=10.0.0.4,ctdb-only'];
@@ -131,24 +134,29 @@ test('a bundle survives other line endings, encodings and orders of keys, and no
     await assert.rejects(read(damaged), { id: 'setup-damaged' });
 });
 
-test('a bundle can come through a pipe, and Ctrl-C ends the wait for it', async () => {
-  const bash = (script) =>
-    run('bash', ['-c', script, helperProgram(), join(out, 'fs2.bundle'), `${out}.pipe`]);
-  for (const script of [
-    'cat "$1" | "$0" join /dev/stdin',
-    '"$0" join <(cat "$1")',
-    'mkfifo "$2"; "$0" join "$2" & cat "$1" >"$2"; wait',
-  ])
-    assert.match((await bash(script)).stderr, /bundle of fs2.*\[join-address\]/);
-  for (const [script, said] of [
-    [
-      '(exec 3>"$2"; kill -INT $$; tail --pid $$ -f /dev/null) & exec "$0" join "$2"',
-      /aborted.*\[setup-damaged\]/,
-    ],
-    ['yes | "$0" join /dev/stdin', /larger.*\[setup-damaged\]/],
-  ])
-    assert.match((await bash(script)).stderr, said);
-});
+test(
+  'a bundle can come through a pipe, and Ctrl-C ends the wait for it',
+  { skip: lacks('sandbox') },
+  async () => {
+    using node = await makeSandbox('10.0.0.1');
+    const bash = (script) =>
+      node.try(`bash -c ${shellWord(script)} ctdb_etcd_lock ${shellWord(join(out, 'fs2.bundle'))} pipe`);
+    for (const script of [
+      'cat "$1" | "$0" join /dev/stdin',
+      '"$0" join <(cat "$1")',
+      'mkfifo "$2"; "$0" join "$2" & cat "$1" >"$2"; wait',
+    ])
+      assert.match((await bash(script)).stderr, /bundle of fs2.*\[join-address\]/);
+    for (const [script, said] of [
+      [
+        '(exec 3>"$2"; kill -INT $$; tail --pid $$ -f /dev/null) & exec "$0" join "$2"',
+        /aborted.*\[setup-damaged\]/,
+      ],
+      ['yes | "$0" join /dev/stdin', /larger.*\[setup-damaged\]/],
+    ])
+      assert.match((await bash(script)).stderr, said);
+  },
+);
 
 test('the advice for a lost description restores it, readable only by its owner', async () => {
   const path = join(out, 'cluster.json');
