@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { inOwnMounts } from '../support/namespaces.ts';
+import { inOwnMounts, inPidNamespace } from '../support/namespaces.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
 const cwd = join(import.meta.dirname, '../..');
@@ -45,14 +45,46 @@ for (const script of ['test/run.sh', 'test/unit/run.sh'])
     assert.match(stderr, /^.*TMPDIR.*\n$/);
   });
 
-test("the machine's ctdb and its processes are hidden, unless namespaces are forbidden", async () => {
+test("the machine's ctdb and its processes are hidden", async () => {
   const look = ['test/without-samba.sh', 'sh', '-c', 'pgrep -f own-machin[e] >/dev/null && echo seen; ctdb'];
   const hidden = await start(look, {}, { ctdb: 'exit 7' });
   assert.deepEqual([hidden.status, hidden.stdout, hidden.stderr], [127, '', '']);
-  const forbidden = await start(look, {}, { ctdb: 'exit 7', unshare: 'exit 1' });
-  assert.deepEqual([forbidden.status, forbidden.stdout], [7, 'seen\n']);
-  assert.match(forbidden.stderr, /namespaces/);
 });
+
+// Although they are hidden, the machine's own tools and directories still have their names.
+const NO_SAMBA = `for d in /etc /run /usr/{,local/,local/samba/}libexec; do [ ! -d $d ] || mount -t tmpfs tmpfs $d; done
+export STAND_INS=\${PATH%%:*}; type() { PATH=$STAND_INS builtin type "$@"; }; export -f type`;
+const named = (name) => `read -r _ < <(printf '${name}' >/proc/self/comm; echo; sleep 600; :)`;
+// It exits once its parent has become sleep, which reaps nothing.
+const ZOMBIE = `{ (printf smbd >/proc/self/comm; until pgrep -x sleep; do :; done) & exec sleep 600; } >/dev/null &
+until pgrep --runstates Z smbd >/dev/null; do :; done`;
+
+/** Tries a command on a machine that forbids namespaces, and has only what `setUp` and `standIns` give it. */
+function withoutNamespaces(setUp, standIns) {
+  const script = `${NO_SAMBA}
+    ${setUp}
+    unshare() { return 1; }; export -f unshare
+    test/without-samba.sh echo ran`;
+  return start([...inPidNamespace('asChild'), 'bash', '-ec', script], {}, standIns);
+}
+
+test('without namespaces, the tests run beside systemctl and a dead smbd', async () => {
+  const { status, stdout, stderr } = await withoutNamespaces(ZOMBIE, { systemctl: '' });
+  assert.deepEqual([status, stdout], [0, 'ran\n'], stderr);
+});
+
+for (const [sign, setUp, standIns] of [
+  ...['ctdb', 'testparm'].map((name) => [`/${name}`, '', { [name]: '' }]),
+  ...['/etc/ctdb', '/run/ctdb'].map((path) => [path, `mkdir ${path}`]),
+  ...['ctdbd', 'smbd[10.0.0.9]'].map((name) => [name, named(name)]),
+  ['/proc hides', 'mount -t proc -o hidepid=2 proc /proc'],
+  ['stat cannot be read', 'mount -t tmpfs tmpfs /proc/$$'],
+])
+  test(`without namespaces, nothing runs where Samba or CTDB may be: ${sign}`, async () => {
+    const { status, stdout, stderr } = await withoutNamespaces(setUp, standIns);
+    assert.deepEqual([status, stdout], [1, '']);
+    assert.ok(stderr.includes(sign), stderr);
+  });
 
 test('the set-up tells needrestart to leave the services alone', async () => {
   const install = '. test/env.sh; . test/setup/apt.sh; install_debian_packages absent';
