@@ -1,4 +1,4 @@
-// The suites run once for each release of etcd that is there. This lists the missing ones as not run, which fails CI.
+// The suites run once for each release of etcd that is there. This lists the missing ones as not run, which fails .ci/run.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEBIAN_RELEASES, etcdPackageVersion, etcdVersion, needsRelease } from '../support/etcd-programs.ts';

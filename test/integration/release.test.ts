@@ -99,7 +99,7 @@ void describe(
       const { run } = await makeCheckout();
       const lanes = ['alone', 'computing', 'faults', 'clusters', 'installing'];
       const steps = lanes.map((lane) =>
-        step(lane, 'test "$CI,$NODE_TEST_CONTEXT" = true,', { lane, needs: ['x'] }),
+        step(lane, 'test "$FAIL_ON_SKIP,$NODE_TEST_CONTEXT" = true,', { lane, needs: ['x'] }),
       );
       const options = { setups: { x: 'echo x >>ran', y: 'echo y >>ran' } };
       const [results, ran] = await run(steps, options);

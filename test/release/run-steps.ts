@@ -24,7 +24,7 @@ async function execute(name, words, root, signal) {
   // With the parent-death signal, the command also ends when this process is killed.
   const child = spawn('setpriv', ['--pdeathsig', 'TERM', join(import.meta.dirname, 'confine.sh'), ...words], {
     cwd: root,
-    env: { ...Object.fromEntries(inherited), CI: 'true', STEP_DIR: directory },
+    env: { ...Object.fromEntries(inherited), CI: 'true', FAIL_ON_SKIP: 'true', STEP_DIR: directory },
     stdio: ['ignore', output, output],
   });
   closeSync(output);

@@ -4,7 +4,7 @@ import { run } from './processes.ts';
 import { patienceMs } from './real-time.ts';
 import { waitFor } from './wait.ts';
 
-// Without it a command would read the machine's /etc/ctdb. test/run.sh sets the same for programs that inherit theirs.
+// Without it a command would read the machine's /etc/ctdb. test/runner.sh sets the same for programs that inherit theirs.
 const NO_CTDB = { CTDB_BASE: '/nonexistent/ctdb' };
 
 /** Runs the packed binary as an administrator does whose output goes into a pipe. */
