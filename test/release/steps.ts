@@ -74,6 +74,7 @@ export function stepsOf(paths) {
       lane: 'alone',
       needs: ['binary'],
     });
+  add('tests/plain-container', 'test/release/plain-container.sh', { lane: 'alone' });
   // More clusters than processors would lengthen only our pauses: a lock file needs no processor.
   const compare = '--jobs "$(nproc)" --results "$STEP_DIR/results.jsonl" --logs "$STEP_DIR"';
   add('compare', `npm run compare:ctdb -- ${compare}`, {

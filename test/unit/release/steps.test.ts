@@ -64,7 +64,7 @@ void describe('the steps of a release', () => {
     const voided = STEPS.filter(({ dependsOn }) => dependsOn('test/ctdb/handover.test.ts'));
     assert.deepEqual(
       voided.map(({ name }) => name),
-      ['tests/real-time', 'tests/parallel', 'check', 'ctdb/handover'],
+      ['tests/real-time', 'tests/parallel', 'tests/plain-container', 'check', 'ctdb/handover'],
     );
   });
 
