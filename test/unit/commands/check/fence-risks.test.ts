@@ -9,6 +9,8 @@ import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
 import { inspectFenceRisks } from '../../../../src/inspect/fence-risks.ts';
 import { healthyFacts } from '../../../support/facts.ts';
 
+const NOW_MS = Date.parse('2026-01-02T03:04:05Z');
+
 function factsOf({ config, tunables, risks, report, ctdb, isWithoutEtcd }) {
   const facts = healthyFacts();
   Object.assign(facts.config, { fence: true, refreshMs: 1_000, ...config });
@@ -19,6 +21,7 @@ function factsOf({ config, tunables, risks, report, ctdb, isWithoutEtcd }) {
   return {
     ...facts,
     view: isWithoutEtcd ? undefined : facts.view,
+    wallNowMs: NOW_MS,
     fenceReport: report,
     fenceRisks: { tcp: DEFAULT_TCP, shares: { caching: [] }, ...risks },
   };
@@ -37,7 +40,7 @@ const SLOW = { ttlMs: 300_000, refreshMs: 30_000 };
 const FENCED = { fenced: { cause: 'fence-ctdbd', reason: 'it hangs', since: 'noon' } };
 const NO_ETCD = { fenced: { ...FENCED.fenced, cause: 'fence-no-etcd' } };
 const failed = (count, agoMs) => ({
-  failedRecoveries: { count, at: new Date(healthyFacts().wallNowMs - agoMs).toISOString() },
+  failedRecoveries: { count, at: new Date(NOW_MS - agoMs).toISOString() },
 });
 
 for (const [changes, ids, text = /^/] of [
