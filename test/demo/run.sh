@@ -6,4 +6,6 @@ set -euo pipefail
 cd "$checkout"
 
 test/setup.sh --demo
-exec test/without-samba.sh node test/demo/demo.ts
+if test/allows.sh mount pid >/dev/null; then exec test/without-samba.sh node test/demo/demo.ts; fi
+# The demo starts no fence and runs no command. Of CTDB it uses only `ctdb listnodes`, which reads a file and asks no ctdbd.
+exec node test/demo/demo.ts
