@@ -5,18 +5,18 @@
 import type { Notice } from '../base/log.ts';
 import type { Member } from '../cluster/member.ts';
 import type { Config } from '../config/config.ts';
-import type { CallLog } from './call-log.ts';
-import { makeCalls } from './calls.ts';
+import { type CallsOptions, makeCalls } from './calls.ts';
 import { EtcdMember } from './etcd-member.ts';
 
-/**
- * The members of the configuration, one for each endpoint. None is connected yet.
- * @param onWarning called once for something that works but needs attention
- * @param log gets a line for each call
- */
+interface MembersOptions extends Pick<CallsOptions, 'log' | 'allowsPassword'> {
+  /** Called once for something that works but needs attention. */
+  readonly onWarning?: (warning: Notice) => void;
+}
+
+/** The members of the configuration, one for each endpoint. None is connected yet. */
 export function makeMembers(
   config: Config,
-  { onWarning, log }: { readonly onWarning?: (warning: Notice) => void; readonly log?: CallLog } = {},
+  { onWarning, log, allowsPassword }: MembersOptions = {},
 ): Member[] {
   let hasWarned = false;
   // No failure: the login must be configured before authentication can be switched on while a lock is held.
@@ -25,6 +25,6 @@ export function makeMembers(
     if (!hasWarned) onWarning?.({ id: 'warn-auth-off', text });
     hasWarned = true;
   };
-  const options = { onAuthOff, log: config.verbosity === 3 ? log : undefined };
+  const options = { onAuthOff, allowsPassword, log: config.verbosity === 3 ? log : undefined };
   return makeCalls(config, config.endpoints, options).map((calls) => new EtcdMember(calls));
 }

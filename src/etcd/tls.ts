@@ -15,7 +15,7 @@ import {
 import { errorText } from '../base/errors.ts';
 import { pemBlocks } from '../base/pem.ts';
 import { readFileInTime } from '../base/read-file.ts';
-import type { Config, LoginConfig, TlsConfig } from '../config/config.ts';
+import type { LoginConfig, TlsConfig } from '../config/config.ts';
 import { LARGEST_NAMED_FILE, readPassword } from '../config/text-file.ts';
 
 // Where the distributions keep their trusted authorities, as in Go's crypto/x509 (root_linux.go).
@@ -67,13 +67,6 @@ function certificatesIn(bytes: Buffer, key: string, path: string): readonly stri
 export async function readLoginPassword({ password, passwordFile }: LoginConfig): Promise<string> {
   if (passwordFile === undefined) return password ?? '';
   return (await named('password_file', passwordFile, readPassword(passwordFile, 'text'))).toString();
-}
-
-/** The configuration with its present password in place of the file. If that cannot be read, the login reports it. */
-export async function withPassword(config: Config): Promise<Config> {
-  const { login } = config;
-  const password = login && (await readLoginPassword(login).catch(() => undefined));
-  return login && password ? { ...config, login: { ...login, password, passwordFile: undefined } } : config;
 }
 
 // The authorities of a system take 20 ms, and a member that is down is dialed three times a second.

@@ -163,17 +163,24 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
       assert.deepEqual([seen.includes(node.name), seen.includes(password)], [true, false]);
     });
 
-  test('is read with a new password only by TLS, also if a plain connection is open', async () => {
+  test('is read with a new password only by TLS, also if a plain connection is open and a member is down', async () => {
     await using own = await etcdWithPlainPort(true);
     await using relay = await TcpProxy.start(own.hosts);
     const login = { username: 'samba', password_file: join(await temporaryDirectory('login'), 'password') };
     writeFileSync(login.password_file, 'old-password', { mode: 0o600 });
     const prepare = () => addLogins(own, { password: 'old-password' });
-    await using node = await startNode({ hosts: relay.endpoint, ...login }, prepare, own);
+    await using lost = await TcpProxy.start(own.hosts);
+    const hosts = `${lost.endpoint}, ${relay.endpoint}`;
+    await using node = await startNode({ hosts, ...login }, prepare, own);
     let seen = '';
     relay.onBytes = (bytes) => (seen += bytes.toString('latin1'));
+    // With a token from it, the fence tries this member again and again.
+    let hasToken = false;
+    lost.onBytes = (bytes) => (hasToken ||= bytes.includes(node.name));
     node.set({ flags: [0, 1, 0], leader: null });
-    await node.until('it reads', () => seen.includes(node.name));
+    await node.until('it reads', () => hasToken || seen.includes(node.name));
+    await lost[Symbol.asyncDispose]();
+    await node.until('it reads from the other member', () => seen.includes(node.name));
 
     await node.edit({ ...own.tlsSettings, ...login });
     writeFileSync(login.password_file, 'new-password');
@@ -182,6 +189,33 @@ void describe('the lock that the fence reads [real time]', { concurrency: 2 }, (
     assert.equal(await node.loseHolder(ROOT), 'fence-other-side');
     assert.deepEqual([seen.includes('old-password'), seen.includes('new-password')], [true, false]);
   });
+
+  for (const [fault, changes] of [
+    ['a member is down', {}],
+    ['the file does not load', { lock_ttl: 'typo' }],
+  ])
+    test(`is read without a gap when the password changes while ${fault}`, async () => {
+      await using own = await EtcdCluster.start();
+      await using relay = await TcpProxy.start(own.hosts);
+      const settings = {
+        hosts: `${relay.endpoint}, 127.0.0.1:${await freePort()}`,
+        username: 'samba',
+        password_file: join(await temporaryDirectory('login'), 'password'),
+      };
+      writeFileSync(settings.password_file, 'old-password', { mode: 0o600 });
+      await using node = await startNode(settings, () => addLogins(own, { password: 'old-password' }), own);
+      let seen = '';
+      relay.onBytes = (bytes) => (seen += bytes.toString('latin1'));
+      node.set({ flags: [0, 1, 0], leader: null });
+      await node.until('it reads', () => seen.includes(node.name));
+
+      await node.edit({ ...settings, ...changes });
+      writeFileSync(settings.password_file, 'new-password');
+      await setPassword(own, 'samba', 'new-password', ROOT);
+      await node.until('it logs in again', () => seen.includes('new-password'));
+      assert.doesNotMatch(node.log, /wrong user name or password/);
+      assert.equal(await node.loseHolder(ROOT), 'fence-other-side');
+    });
 
   test("stays if another node's check holds a wrong lock", async () => {
     await using node = await startNode();

@@ -143,3 +143,14 @@ test('a member is verified as the file asks now, also while DNS fails', async ()
   world.findEndpoints = () => Promise.reject(new Error('DNS'));
   assert.equal((await world.settings.place()).config.tls.insecureSkipVerify, false);
 });
+
+test('a file that hangs delays a login in plain text by one step, and none by TLS', async () => {
+  const endpoints = endpointsAt('http://a, https://b');
+  const world = newSettings(fileWith({ endpoints, login: { passwordFile: 'password' } }));
+  await world.settings.place();
+  world.load = never;
+  assert.equal(await world.settings.allowsPassword(endpoints[1]), true);
+  const isAllowed = world.settings.allowsPassword(endpoints[0]);
+  await world.clock.advance(STEP_MS);
+  assert.equal(await isAllowed, true);
+});
