@@ -33,6 +33,7 @@ const DOWNGRADE_1_3 = UPGRADE.replace(
 const LIST = ['nas-a=10.0.0.1', 'nas.b=10.0.0.2', 'fs1=10.0.0.3'];
 // Without the backups that `join` keeps.
 const UNITS = 'cd /etc/systemd/system; grep -r --exclude "*~" . ctdb* | sort';
+const PACKAGE_AND_CTDB = 'sha256sum /usr/libexec/ctdb/ctdb_etcd_lock; systemctl show -p MainPID ctdb';
 
 const newDeb = () => process.env.DEB ?? built(DEB);
 
@@ -110,6 +111,22 @@ for (const [release, debian, beforeDowngrade, downgrade, network] of [
       assert.ok(takenMs < stoppingMs, 'the lead has moved before the leader stops');
       return restartsMs;
     }
+
+    test('is not upgraded while a node cannot read the lock', async () => {
+      const [fs1, fs2] = site.nodes;
+      const look = () => Promise.all(site.nodes.map((node) => node.run(PACKAGE_AND_CTDB)));
+      const earlier = await look();
+      await fs2.run('rm ctdb-etcd-lock_*.deb');
+      fs2.receive(newDeb());
+      await fs1.run(
+        'cp -p /etc/ctdb/etcd etcd.good; sed -i "s/^hosts.*/hosts = 127.0.0.1:1/" /etc/ctdb/etcd',
+      );
+      const { status, output } = await fs2.try(`export HOME=/root\n${UPGRADE}`);
+      await fs1.run('mv etcd.good /etc/ctdb/etcd');
+      assert.notEqual(status, 0, output);
+      assert.match(output, /\[net-refused\]/);
+      assert.deepEqual(await look(), earlier);
+    });
 
     test('serves on when it is half upgraded, and the old node leads and is cut off', async (t) => {
       const [fs1, fs2, old] = site.nodes;
