@@ -119,7 +119,7 @@ for (const [release, debian, beforeDowngrade, downgrade, network] of [
       await fs2.run('rm ctdb-etcd-lock_*.deb');
       fs2.receive(newDeb());
       await fs1.run(
-        'cp -p /etc/ctdb/etcd etcd.good; sed -i "s/^hosts.*/hosts = 127.0.0.1:1/" /etc/ctdb/etcd',
+        'cp -p /etc/ctdb/etcd etcd.good; sed -i "s,^hosts.*,hosts = https://127.0.0.1:1," /etc/ctdb/etcd',
       );
       const { status, output } = await fs2.try(`export HOME=/root\n${UPGRADE}`);
       await fs1.run('mv etcd.good /etc/ctdb/etcd');
