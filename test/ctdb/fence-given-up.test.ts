@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { STEP_MS } from '../../src/fence/timing.ts';
 import { waitFor } from '../support/wait.ts';
 import { optionsOf } from './support/bed.ts';
 import { BANNED, GIVEN_UP, RECOVERED } from './support/log.ts';
@@ -30,6 +31,25 @@ async function playWindow(play, test, script) {
   );
   test.diagnostic(`both sides served for ${seconds(windowMs)}`);
   assert.ok(windowMs < LONGEST_WINDOW_MS);
+}
+
+/**
+ * CTDB dials each node once a second, so the follower can be back at the leader one attempt before it is at the third node.
+ * That is a half cut, and only then may the third node stop too (docs/design/rare-cases.md).
+ */
+function followerIsReset(trial, test) {
+  const { leader, other, third } = trial;
+  const script = briefResets(trial, other);
+  const mayStop = [other];
+  const backAtMs = async (node) =>
+    (await trial.awaitLine(new RegExp(`connected to ${other.address}:`), [node])).atMs;
+  const lasts = async () => {
+    await script.lasts();
+    const halfCutMs = (await backAtMs(third)) - (await backAtMs(leader));
+    test.diagnostic(`it is back at the third node ${Math.round(halfCutMs)} ms after the leader`);
+    if (halfCutMs >= STEP_MS) mayStop.push(third);
+  };
+  return { ...script, mayStop, lasts };
 }
 
 /** Frees the lock. Until the fault ends, none of `nodes` may take it. */
@@ -75,7 +95,7 @@ for (const [where, device] of [
 
 stage('with the fast profile', {}, (scene) => {
   scene('resets for 0.7 s end the sessions of a follower', (trial, play, test) =>
-    playWindow(play, test, briefResets(trial, trial.other)),
+    playWindow(play, test, followerIsReset(trial, test)),
   );
 
   scene("resets for 0.7 s at the leader end one side's sessions", (trial, play, test) =>
