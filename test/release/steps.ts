@@ -143,6 +143,8 @@ export function stepsOf(paths) {
       'fence-clusters': { lane: 'alone' },
       // CTDB has to release two addresses within the fence's 2 s. Beside two other clusters, one can take 1 s.
       'fence-stop': { lane: 'alone' },
+      // After a reset, a starved recovery ends just while the fenced node releases its address: rare-cases.md#slow-release.
+      'fence-given-up': { lane: 'alone' },
       'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
       gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
     },
