@@ -13,6 +13,7 @@ import {
   RELEASE_1_5,
   RELEASE_1_6,
   RELEASE_1_7,
+  RELEASE_1_8,
 } from '../support/previous-release.ts';
 
 const LEAVE = 'ctdb_etcd_lock leave';
@@ -112,6 +113,7 @@ describe('leave', { skip: lacks('sandbox'), concurrency: 3 }, () => {
     RELEASE_1_5,
     RELEASE_1_6,
     RELEASE_1_7,
+    RELEASE_1_8,
     PREVIOUS,
   ])
     test(

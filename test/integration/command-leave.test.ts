@@ -12,6 +12,7 @@ import {
   RELEASE_1_5,
   RELEASE_1_6,
   RELEASE_1_7,
+  RELEASE_1_8,
 } from '../support/previous-release.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -136,6 +137,7 @@ describe('leave', { skip: lacks('sandbox') }, () => {
     [RELEASE_1_5, 'a site', SITE, WITHOUT_MEMBER, false],
     [RELEASE_1_6, 'a site', SITE, WITHOUT_MEMBER, false],
     [RELEASE_1_7, 'a site', SITE, WITHOUT_MEMBER, false],
+    [RELEASE_1_8, 'a site', SITE, WITHOUT_MEMBER, false],
     [PREVIOUS, 'a site', SITE, WITHOUT_MEMBER, false],
   ])
     test(`undoes the join of release ${release.version} on ${what}`, { skip: release.lacking }, async () => {

@@ -68,6 +68,9 @@ export const RELEASE_1_6 = new Release('1.6.0', '33c4314d72947f79b26b43ff8eadb52
 /** The last release whose helper does not tell the fence which lock it has checked. */
 export const RELEASE_1_7 = new Release('1.7.0', 'd97b64972883c74634c2e9ac97cee9f6fa72432b');
 
+/** The last release whose fence can send a password to a plain endpoint after a change to TLS. */
+export const RELEASE_1_8 = new Release('1.8.0', '6efbb9e8393ff08e8562e359e73742298844442f');
+
 /** The releases that this one has to share a lock with, oldest first. */
 export const RELEASES = [
   new Release('1.1.0', 'b9708192793047c67bdba1890585b347d020d059'),
@@ -77,7 +80,8 @@ export const RELEASES = [
   RELEASE_1_5,
   RELEASE_1_6,
   RELEASE_1_7,
-  new Release('1.8.0', '6efbb9e8393ff08e8562e359e73742298844442f'),
+  RELEASE_1_8,
+  new Release('1.9.0', 'db6111ff69de1eb114694ac3004615fc26f94487'),
 ];
 
 /** The latest of them. */
