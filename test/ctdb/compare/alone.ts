@@ -3,8 +3,8 @@
  * processor. So only one cluster exists at a time, and the locks take turns, which spreads any other load over both.
  */
 
-/** Of the manual's medians. */
-export const ROUNDS = 5;
+/** Of the manual's medians. With either lock, CTDB begins a recovery after 0.2 to 1.2 s, which five rounds do not even out. */
+export const ROUNDS = 11;
 
 /** The trials that `results` lack, as `{ round, lock, rows }` for each cluster. The lock that ends a round begins the next. */
 export function turnsOf(rows, rounds, results) {

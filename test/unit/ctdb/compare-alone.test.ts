@@ -44,12 +44,12 @@ void describe('the pauses that are measured alone', () => {
     assert.equal(events, ['ours', 'fcntl', 'fcntl', 'ours'].map(turn).join(', '));
   });
 
-  void it('take 70 trials on 10 clusters, none of which comes back from a power loss', () => {
+  void it('take 154 trials on 22 clusters, none of which comes back from a power loss', () => {
     const turns = turnsOf(ALONE_ROWS, ROUNDS, []);
-    assert.equal(turns.flatMap(({ rows }) => rows).length, 70);
+    assert.equal(turns.flatMap(({ rows }) => rows).length, 154);
     assert.deepEqual(
       turns.map(({ rows }) => rows.at(-1).fault),
-      Array(10).fill('power'),
+      Array(22).fill('power'),
     );
   });
 
