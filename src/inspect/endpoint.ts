@@ -6,6 +6,7 @@ import { silence } from '../cluster/member-failures.ts';
 import type { CallOptions, Header } from '../cluster/member.ts';
 import type { Endpoint } from '../config/config.ts';
 import type { AdminMember, Alarm, MemberStatus } from '../etcd/admin.ts';
+import { lookUp } from '../etcd/names.ts';
 import { catchEtcdError, CALL_TIMEOUT_MS, withTimeout } from './call.ts';
 import { untrustedCertificates } from './connection.ts';
 import type { Lock } from './lock.ts';
@@ -30,6 +31,8 @@ export interface Probe {
   readonly token: { readonly ttlMs: number | undefined } | undefined;
   /** From the start of the connection until the password has been checked. */
   readonly authenticationMs: number;
+  /** From the same start until DNS has answered. */
+  readonly lookupMs: number;
   readonly roundTripMs: number;
   /** Undefined when the member shows it only to administrators of etcd, as 3.5.30 does with authentication on. */
   readonly status: MemberStatus | undefined;
@@ -117,6 +120,8 @@ export async function probeEndpoint(
   const { endpoint, address } = member;
   try {
     const startedAtMs = clock.now();
+    // The connection shares this look-up, and reports its failure.
+    const lookupMs = Promise.allSettled([lookUp(address.host)]).then(() => clock.now() - startedAtMs);
     const token = await callMember(member, clock, (call) => member.logIn(call), AUTHENTICATION_TIMEOUT_MS);
     const authenticationMs = clock.now() - startedAtMs;
     const resolved = await addressesOf(address.host);
@@ -154,6 +159,7 @@ export async function probeEndpoint(
       tls: http?.tls,
       token: token && { ttlMs: token.kind === 'simple' ? undefined : token.endsAtMs - theirNowMs },
       authenticationMs,
+      lookupMs: await lookupMs,
       roundTripMs,
       status,
       alarms,

@@ -6,8 +6,10 @@ import { checkLock } from '../support/check-lock.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE, needsEtcdOption, releaseThatTakes } from '../support/etcd-programs.ts';
 import { HelperBase } from '../support/helper-base.ts';
+import { addLogins } from '../support/live-cluster.ts';
+import { helperProgram } from '../support/mutex-parent.ts';
 import { startNameServer, testWithOwnNames, withNameServers } from '../support/own-names.ts';
-import { temporaryDirectory } from '../support/processes.ts';
+import { run, temporaryDirectory } from '../support/processes.ts';
 import { ANSWER_MS, assertWithin, AT_ONCE_MS } from '../support/real-time.ts';
 
 const NEEDS_V2 = needsEtcdOption('--enable-v2');
@@ -115,6 +117,20 @@ testWithOwnNames(import.meta.url, () => {
         const helper = await start(dns, { hosts, ca_cert: undefined, netbios_name: 'PYTHON' });
         assert.equal(helper.bytes, '1', helper.stderr);
       });
+
+    test('that is dead, before a good one: check blames DNS for the slow login', async () => {
+      await using cluster = await EtcdCluster.start();
+      await addLogins(cluster);
+      await using dead = Object.assign(await startNameServer(), { mood: 'silent' });
+      await using good = await startNameServer();
+      const login = { username: 'samba', password: 'sambapw' };
+      const hosts = `m0.test:${cluster.member(0).clientPort}`;
+      await using base = await HelperBase.make({ hosts, netbios_name: 'DEAD', ...login });
+      const [command, ...args] = [...withNameServers(dead, good), helperProgram(), 'check', '--json'];
+      const { stdout } = await run(command, args, { env: base.environment, limitMs: 60_000 });
+      const { remedy } = JSON.parse(stdout).results.find(({ id }) => id === 'login-slow');
+      assert.match(remedy, /^(?!.*bcrypt).*resolv\.conf/);
+    });
 
     for (const mood of ['late', 'truncates']) {
       test(`whose mood is "${mood}": 0`, async (t) => {

@@ -1,4 +1,5 @@
 import { describeContender } from '../../contender.ts';
+import { nodeOfHolder } from '../../../ctdb/holder-node.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import type { HolderRecord } from '../../../lock/holder-record.ts';
@@ -123,7 +124,8 @@ function rivalOf({ addresses, host }: HolderRecord, facts: Facts): [cause: strin
       'ctdbd here does not know that node, which is retired, new, or of another cluster with the same name',
       `stop CTDB there; ${otherCluster}`,
     ];
-  if (host === facts.hostName)
+  // Two nodes can have one host name.
+  if (nodeOfHolder({ addresses }, facts.ctdb?.roles ?? [])?.isThisNode ?? host === facts.hostName)
     return [
       'the recovery daemon hangs here, as after the clock was set back',
       `check the clock; if this lasts for a minute, restart CTDB here, ${ONCE_ETCD_WORKS}`,

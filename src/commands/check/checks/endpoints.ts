@@ -71,7 +71,7 @@ function* connection({ endpoint, address, resolved, version, status, roundTripMs
     yield note('tls-plain', 'not encrypted: anyone on the network can read and change the lock', endpoint);
 }
 
-function* authentication({ endpoint, token, authenticationMs }: Probe, username: string): Findings {
+function* authentication({ endpoint, token, authenticationMs, lookupMs }: Probe, username: string): Findings {
   if (token === undefined) {
     yield warning(
       'login-off',
@@ -85,7 +85,9 @@ function* authentication({ endpoint, token, authenticationMs }: Probe, username:
     yield warning(
       'login-slow',
       `authentication takes ${formatLatency(authenticationMs)} of the 3.7 s in which the helper must answer`,
-      'lower --bcrypt-cost of etcd, then set the password again',
+      lookupMs > authenticationMs / 2
+        ? 'most of that is DNS: check the name servers in /etc/resolv.conf, or put the host into /etc/hosts'
+        : 'lower --bcrypt-cost of etcd, then set the password again',
       endpoint,
     );
   const { ttlMs } = token;

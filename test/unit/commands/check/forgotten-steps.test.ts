@@ -55,6 +55,7 @@ const heldAt = (address) => (facts) => {
   facts.view.contenders[0].record.addresses = [address];
   facts.ctdb.leader = { kind: 'none' };
 };
+const namesake = (facts) => (facts.hostName = facts.view.contenders[0].record.host);
 
 /** The state, the changes that make it, all that then needs action, and what the first of that says. */
 const ROWS = [
@@ -92,6 +93,8 @@ const ROWS = [
     'ctdb-nodes-differ',
   ],
   ['an unknown node holds the lock', [heldAt('10.0.0.4')], 'ctdb-rival', /stop CTDB there/],
+  ["the holder has this node's host name", [heldAt('10.0.0.2'), namesake], 'ctdb-rival', /run check there/],
+  ['this node holds the lock', [heldAt('10.0.0.1'), top({ hostName: 'new' })], 'ctdb-rival', /CTDB here, /],
   ['the holder refuses this node', [heldAt('10.0.0.2'), alone], 'ctdb-rival ctdb-node-down', /reloadnodes/],
 
   ['only prepared', [top({ joined: { state: 'prepared' } })], 'joined-prepared'],
