@@ -1,9 +1,9 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { IAuthenticateRequest } from 'etcd3/lib/rpc.js';
 import type { LoginConfig } from '../config/config.ts';
-import { orLast, readLoginPassword } from './tls.ts';
 
 export interface LoginTools {
+  readonly password: () => Promise<string>;
   /** Asks the member for a token. */
   readonly authenticate: (request: IAuthenticateRequest) => Promise<{ readonly token: string }>;
   /** Called when authentication is off on the member. */
@@ -16,7 +16,6 @@ export interface LoginTools {
  */
 export class Login {
   readonly #username: string | undefined;
-  readonly #password: () => Promise<string>;
   readonly #tools: LoginTools;
   #metadata: Promise<Metadata> | undefined;
   /** True while the member checks the password. */
@@ -26,7 +25,6 @@ export class Login {
 
   constructor(config: LoginConfig | undefined, tools: LoginTools) {
     this.#username = config?.username;
-    this.#password = orLast(() => (config === undefined ? Promise.resolve('') : readLoginPassword(config)));
     this.#tools = tools;
   }
 
@@ -37,7 +35,7 @@ export class Login {
       return await call(await used);
     } catch (error) {
       if (!this.#isTokenRejected(error)) throw error;
-      this.#forget(used); // unless another call has fetched a new one already
+      this.forget(used); // unless another call has fetched a new one already
       return call(await this.#current());
     }
   }
@@ -46,7 +44,7 @@ export class Login {
   #current(): Promise<Metadata> {
     const metadata = (this.#metadata ??= this.#logIn());
     metadata.catch(() => {
-      this.#forget(metadata);
+      this.forget(metadata);
     });
     return metadata;
   }
@@ -65,14 +63,15 @@ export class Login {
     return this.#username !== undefined && isRefused;
   }
 
-  #forget(used: Promise<Metadata>): void {
+  /** Drops the token, so that the next call logs in. */
+  forget(used = this.#metadata): void {
     if (this.#metadata === used) this.#metadata = undefined;
   }
 
   async #logIn(): Promise<Metadata> {
     const metadata = new Metadata();
     if (this.#username === undefined) return metadata;
-    const password = await this.#password();
+    const password = await this.#tools.password();
     this.isUnderWay = true;
     try {
       const request = { name: this.#username, password };

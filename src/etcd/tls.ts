@@ -15,7 +15,7 @@ import {
 import { errorText } from '../base/errors.ts';
 import { pemBlocks } from '../base/pem.ts';
 import { readFileInTime } from '../base/read-file.ts';
-import type { LoginConfig, TlsConfig } from '../config/config.ts';
+import type { Config, LoginConfig, TlsConfig } from '../config/config.ts';
 import { LARGEST_NAMED_FILE, readPassword } from '../config/text-file.ts';
 
 // Where the distributions keep their trusted authorities, as in Go's crypto/x509 (root_linux.go).
@@ -28,8 +28,8 @@ const TRUST_STORES: readonly string[] = [
   '/etc/ssl/cert.pem',
 ];
 
-// In milliseconds. A file system that answers needs a few.
-const PATIENCE_MS = 100;
+/** How long to wait before the last good result is used. A file system or a name server that answers needs a few ms. */
+export const PATIENCE_MS = 100;
 
 const CERTIFICATE = /^(X509 |TRUSTED )?CERTIFICATE$/;
 
@@ -112,7 +112,7 @@ function identityFrom(
  * Makes of `readNow` a function that answers with the last good result while the files cannot be used, for example
  * because only one of a pair has been replaced, and while their file system hangs.
  */
-export function orLast<T>(readNow: () => Promise<T>): () => Promise<T> {
+function orLast<T>(readNow: () => Promise<T>): () => Promise<T> {
   let last: T | undefined;
   return async () => {
     const fresh = readNow().then((result) => (last = result));
@@ -122,12 +122,22 @@ export function orLast<T>(readNow: () => Promise<T>): () => Promise<T> {
   };
 }
 
+/** Each reads its files anew, and falls back on its last good result. */
+export interface Secrets {
+  readonly context: () => Promise<SecureContext>;
+  readonly password: () => Promise<string>;
+}
+
+export const keepSecrets = ({ tls, login }: Pick<Config, 'tls' | 'login'>): Secrets => ({
+  context: orLast(() => readContext(tls)),
+  password: orLast(() => (login === undefined ? Promise.resolve('') : readLoginPassword(login))),
+});
+
 /** Only subjectAltName counts, as for etcdctl. Node would take the CN where there is no DNS name. */
 const checkNames: NonNullable<ConnectionOptions['checkServerIdentity']> = (name, certificate) =>
   checkServerIdentity(name, { ...certificate, subject: { ...certificate.subject, CN: '' } });
 
-export function makeTlsOptions(tls: TlsConfig): TlsOptions {
-  const context = orLast(() => readContext(tls));
+export function makeTlsOptions(tls: TlsConfig, context = orLast(() => readContext(tls))): TlsOptions {
   return async (host) => {
     // Without a dot at the end (RFC 6066), and without the zone of an IPv6 address, which is known on this host only.
     const name = (tls.serverName ?? host).replace(/%.*$|\.$/, '');

@@ -8,6 +8,9 @@ import { ETCD_TIMEOUT_MS, RENEWAL_SHOWS_MS, STEP_MS } from './timing.ts';
 // The server rounds the time left down to whole seconds, so the lease may have up to this much more.
 const TTL_STEP_MS = 1_000;
 
+// Two whole readings, because on a slow etcd the login can use up the first.
+const STUCK_MS = 2 * ETCD_TIMEOUT_MS;
+
 /** What etcd has shown of the lock. Instants are on the scale of `Clock.now()`. */
 export interface LockView {
   readonly sentAtMs: number;
@@ -86,6 +89,16 @@ export interface LockSource {
   readonly isOutdated?: () => boolean;
 }
 
+interface WatchEvents {
+  readonly view: (view: LockView) => void;
+  readonly failure: (error: unknown) => void;
+  /**
+   * Another `STUCK_MS` have passed without a view, and the cause may be a token or a connection. After a restore, etcd does not
+   * reject a token from before: it waits for that token's raft index (etcd, `isValidSimpleToken`).
+   */
+  readonly stuck: () => void;
+}
+
 /**
  * Reads the lock again and again, until `signal` is aborted. A failure yields no view, so the last one grows old.
  * @param connect called again after each failure, because `hosts` may have changed
@@ -94,18 +107,24 @@ export async function watchLock(
   connect: () => Promise<LockSource>,
   clock: Clock,
   signal: AbortSignal,
-  on: { readonly view: (view: LockView) => void; readonly failure: (error: unknown) => void },
+  on: WatchEvents,
 ): Promise<void> {
   const detector = new RenewalDetector();
   let source: LockSource | undefined;
+  let stuckAtMs = clock.now() + STUCK_MS;
   while (!signal.aborted) {
     const startedAtMs = clock.now();
     try {
       if (source === undefined || source.isOutdated?.() === true) source = await connect();
       on.view(detector.add(await sampleLock(source, clock, signal)));
+      stuckAtMs = clock.now() + STUCK_MS;
     } catch (error) {
       source = undefined;
       on.failure(error);
+    }
+    if (clock.now() >= stuckAtMs) {
+      stuckAtMs = clock.now() + STUCK_MS;
+      on.stuck();
     }
     await sleepUntil(clock, startedAtMs + STEP_MS, signal);
   }

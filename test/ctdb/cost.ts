@@ -5,28 +5,32 @@ import { PREVIOUS } from '../support/previous-release.ts';
 import { Bed, optionsOf } from './support/bed.ts';
 import { costAtRest } from './support/cost.ts';
 import { OUR_BINARY } from './support/node.ts';
+import { SiteEtcd } from './support/site-etcd.ts';
 
 // What the lock costs at rest under real CTDB, with all its processes, beside the previous release in the same run.
-// The nodes have no smbd, or with --smbd one without sessions.
+// The nodes have no smbd, or with --smbd one without sessions. With --tls, etcd has names, TLS and a password.
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '5' },
     profile: { type: 'string', default: 'default' },
     smbd: { type: 'boolean', default: false },
+    tls: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
 if (values.help || !(Number(values.minutes) > 0)) {
-  console.log('Usage: test/ctdb/run.sh cost [--minutes N] [--profile default|fast] [--smbd]');
+  console.log('Usage: test/ctdb/run.sh cost [--minutes N] [--profile default|fast] [--smbd] [--tls]');
   process.exit(values.help ? 0 : 2);
 }
 
 // The last recovery's helpers have ended by then, and the others have made their first calls.
 const SETTLING_MS = 10_000;
 
-const bedOf = (binary) =>
-  Bed.make({ ...optionsOf(values.profile), binaryOf: () => binary, files: values.smbd, clients: false });
+const bedOf = async (binary) => {
+  const options = values.tls ? await new SiteEtcd().start(values) : optionsOf(values.profile);
+  return Bed.make({ ...options, binaryOf: () => binary, files: values.smbd, clients: false });
+};
 await using ours = await bedOf(OUR_BINARY);
 await using previous = await bedOf(await PREVIOUS.build());
 
@@ -65,5 +69,5 @@ console.table(
 );
 const share = costs[0].processorMsPerMinute / costs[2].processorMsPerMinute;
 console.log(
-  `The leader takes ${share.toFixed(2)} of the processor time of ${PREVIOUS.version}; ${values.minutes} minutes, profile ${values.profile}, ${values.smbd ? 'with' : 'without'} smbd, load ${loadavg()[1].toFixed(1)}`,
+  `The leader takes ${share.toFixed(2)} of the processor time of ${PREVIOUS.version}; ${values.minutes} minutes, profile ${values.profile}, ${values.smbd ? 'with' : 'without'} smbd, ${values.tls ? 'with' : 'without'} TLS, load ${loadavg()[1].toFixed(1)}`,
 );

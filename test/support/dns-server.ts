@@ -62,6 +62,8 @@ export class DnsServer {
   /** Names asked for so far, in order, once for each question. */
   asked = [];
   mood = 'answers';
+  /** Before each answer, as of a distant server. */
+  delayMs = 0;
   /** Questions of these types get no answer, whatever the mood. */
   drops = new Set();
   /** Questions about these names get none either. */
@@ -82,7 +84,8 @@ export class DnsServer {
         const reply = this.#reply(query, name, type, end, this.mood === 'truncates');
         if (!this.#isClosed) socket.send(reply, sender.port, sender.address);
       };
-      if (this.mood === 'late') setTimeout(send, LATE_MS).unref();
+      const delayMs = this.mood === 'late' ? LATE_MS : this.delayMs;
+      if (delayMs > 0) setTimeout(send, delayMs).unref();
       else send();
     });
     tcp.on('connection', (connection) => {

@@ -225,8 +225,8 @@ export class EtcdCluster {
   }
 
   /** Saves the store into a file, as for a backup. */
-  async saveSnapshot(file) {
-    await this.etcdctl(['snapshot', 'save', file], { endpoints: this.member(0).endpoint });
+  async saveSnapshot(file, options = {}) {
+    await this.etcdctl(['snapshot', 'save', file], { ...options, endpoints: this.member(0).endpoint });
   }
 
   /**
@@ -318,8 +318,8 @@ export class EtcdCluster {
   }
 
   /** In hex, as etcd's logs have it. */
-  async clusterId() {
-    const answer = await this.etcdctl(['member', 'list', '--write-out=json']);
+  async clusterId(options = {}) {
+    const answer = await this.etcdctl(['member', 'list', '--write-out=json'], options);
     // A uint64: more digits than a number of JSON holds.
     const id = /"cluster_id":(\d+)/.exec(answer)?.[1];
     if (id === undefined) throw new Error(`etcdctl names no cluster: ${answer}`);

@@ -17,6 +17,7 @@ export class TcpProxy {
   #dropped = new Set();
   #target;
   #server;
+  #address;
   #port = 0;
   /** For how long bytes are kept, in each direction. */
   delayMs = 0;
@@ -32,18 +33,19 @@ export class TcpProxy {
     this.#server = this.#makeServer();
   }
 
-  /** Starts a relay to `endpoint` (`host:port`) on a free port of 127.0.0.1. */
-  static async start(endpoint) {
+  /** Starts a relay to `endpoint` (`host:port`), by default on a free port of 127.0.0.1. */
+  static async start(endpoint, { address = '127.0.0.1', port } = {}) {
     const proxy = new TcpProxy(targetFrom(endpoint));
+    proxy.#address = address;
     // Not one of the kernel's choice, which any connection or other test could take between `refuse` and `accept`.
-    proxy.#port = await freePort();
+    proxy.#port = port ?? (await freePort());
     await proxy.accept();
     return proxy;
   }
 
-  /** `127.0.0.1:port`, as in the helper's `hosts`. */
+  /** `address:port`, as in the helper's `hosts`. */
   get endpoint() {
-    return `127.0.0.1:${this.#port}`;
+    return `${this.#address}:${this.#port}`;
   }
 
   /** How many connections are open now. */
@@ -100,7 +102,7 @@ export class TcpProxy {
   async accept() {
     await new Promise((resolve, reject) => {
       this.#server.once('error', reject);
-      this.#server.listen(this.#port, '127.0.0.1', resolve);
+      this.#server.listen(this.#port, this.#address, resolve);
     });
   }
 

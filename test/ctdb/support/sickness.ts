@@ -31,6 +31,17 @@ export const SICKNESSES = {
   },
 };
 
+/** Unlike a missing file, this one replaces what the fence has kept. */
+async function trustAnotherCa(node) {
+  const [file, other] = [
+    fileOf(node, 'ca_cert'),
+    await Authority.make(await temporaryDirectory('sick'), 'ca'),
+  ];
+  await rename(file, `${file}.right`);
+  await copyFile(other.certFile, file);
+  return () => rename(`${file}.right`, file);
+}
+
 /** The options of a cluster with TLS and the full lock string, as `join` sets one up. */
 export async function asJoined(options) {
   const ca = await Authority.make(await temporaryDirectory('sick'), 'ca');
@@ -53,11 +64,11 @@ export async function asJoined(options) {
 }
 
 /** Makes a node sick until the end of the fault, and resolves when a recovery has succeeded with it. */
-export async function sicken(trial, node, sickness) {
+export async function sicken(trial, node, sickness, infect = SICKNESSES[sickness]) {
   const { ctdb } = trial;
   await trial.untilReadyToRecover();
   const judge = new Judge(ctdb);
-  trial.defer(await SICKNESSES[sickness](node));
+  trial.defer(await infect(node));
   // A holder behind a firewall loses the lock, and the next leader runs a recovery.
   if (node !== trial.leader || sickness !== 'a firewall') await tell(trial.leader, 'recover');
   await judge.awaitLine(RECOVERED, [node], 30_000);
@@ -110,10 +121,17 @@ export function sickScenes(scene) {
     await play(diesBeside(trial, trial.leader, trial.other));
   });
 
-  // Its holder renews over an open connection, so the others stop too, until its ban has released the lock.
+  // Its holder and its fence have kept the key. Alone it fails its recoveries, so the takeover waits for the cure.
   scene('the leader has a missing key, and loses only the nodes', async (trial, play) => {
-    const { ctdb, leader, network } = trial;
+    const { leader, others, network } = trial;
     await sicken(trial, leader, 'a missing key');
+    await play({ tolerated, lost: others, fault: () => network.cut(leader, 'nodes') });
+  });
+
+  // Its holder renews over an open connection, so the others stop too, until its ban has released the lock.
+  scene('the leader has a wrong CA, and loses only the nodes', async (trial, play) => {
+    const { ctdb, leader, network } = trial;
+    await sicken(trial, leader, 'a wrong CA', trustAnotherCa);
     await play({ tolerated, lost: [leader], mayStop: ctdb.nodes, fault: () => network.cut(leader, 'nodes') });
   });
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RenewalDetector, watchLock } from '../../../src/fence/lock-watch.ts';
-import { RENEWAL_SHOWS_MS } from '../../../src/fence/timing.ts';
+import { ETCD_TIMEOUT_MS, RENEWAL_SHOWS_MS, STEP_MS } from '../../../src/fence/timing.ts';
 import { formatHolder } from '../../../src/lock/holder-record.ts';
 import { DIRECTORY, newStage } from '../../support/fake-stage.ts';
 
@@ -63,4 +63,34 @@ test('a failure yields no view, and the source is asked for anew', async () => {
   stage.serveAll(etcd.serve);
   await clock.advanceUntil(() => events.length === 7, 10_000);
   assert.deepEqual(events, ['connect', 'failure', 'connect', 'failure', 'connect', 'free', 'free']);
+});
+
+test('a watch is stuck after every two timeouts without a view, and not sooner if it fails at once', async () => {
+  for (const failsAtOnce of [false, true]) {
+    const { stage, etcd } = newStage();
+    const { clock, members } = stage;
+    let isDown = false;
+    const failing = {
+      call: (_, deadlineMs) =>
+        new Promise((_resolve, reject) => clock.at(failsAtOnce ? 0 : deadlineMs, () => reject(new Error()))),
+    };
+    const source = {
+      members: { call: (...all) => (isDown ? failing : members).call(...all) },
+      directory: DIRECTORY,
+    };
+    let lastMs;
+    const gapsMs = [];
+    const view = () => (lastMs = clock.now());
+    const stuck = () => {
+      gapsMs.push(clock.now() - lastMs);
+      view();
+    };
+    stage.serveAll(etcd.serve);
+    void watchLock(async () => source, clock, new AbortController().signal, { view, stuck, failure() {} });
+    await clock.advance(5 * ETCD_TIMEOUT_MS);
+    isDown = true;
+    await clock.advance(5 * ETCD_TIMEOUT_MS);
+    const isDue = (gapMs) => gapMs >= 2 * ETCD_TIMEOUT_MS && gapMs <= 2 * ETCD_TIMEOUT_MS + STEP_MS;
+    assert.deepEqual(gapsMs.map(isDue), [true, true], gapsMs.join());
+  }
 });
