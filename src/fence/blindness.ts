@@ -9,7 +9,7 @@ import { errorText } from '../base/errors.ts';
 import { outputOf } from '../ctdb/tool/run.ts';
 import { hasExited, listProcesses, openFilesOf } from '../process/process-table.ts';
 import { type TcpListener, tcpListenersOf } from '../process/tcp-listeners.ts';
-import type { FenceReport } from './report.ts';
+import type { FenceReport } from '../ctdb/fence-report.ts';
 import { findSmbd } from './smbd.ts';
 
 export interface Sight {

@@ -3,8 +3,10 @@ import type { Log } from '../base/log.ts';
 import type { DaemonState } from '../ctdb/socket/control-port.ts';
 import { sysctlCommand, tcpLimitsOf, type TcpSettings } from '../ctdb/tcp-settings.ts';
 import type { Machine } from './machine.ts';
-import type { FenceReport } from './report.ts';
+import type { FenceReport } from '../ctdb/fence-report.ts';
 import { type Facts, isLost } from './facts.ts';
+import { nodeOfHolder } from '../ctdb/holder-node.ts';
+import type { LockView } from './lock-watch.ts';
 import type { Cause } from './rule.ts';
 import type { Limits } from './timing.ts';
 
@@ -92,6 +94,15 @@ export class Reporter {
       this.#tools.report({ failedRecoveries: undefined });
     } else if (isAttempt && (this.#attempts += 1) > 1)
       this.#tools.report({ failedRecoveries: { count: this.#attempts - 1, at: new Date().toISOString() } });
+  }
+
+  /** For the check that ends a recovery, whose helper lacks what the fence has kept (election/lock-check.ts). */
+  onLock({ holder }: LockView, ageMs: number, state: DaemonState | undefined): void {
+    if (state?.isRecovering !== true || !state.nodes.some(({ isDisconnected }) => isDisconnected)) return;
+    // By its record alone: the lock of another cluster is renewed too.
+    const isConnected = nodeOfHolder(holder?.record, state.nodes)?.isDisconnected === false;
+    if (isConnected && holder?.renewedAfterMs !== undefined)
+      this.#tools.report({ holderSeenAt: new Date(Date.now() - ageMs).toISOString() });
   }
 
   /** With each new cause. Only the first of a stop is told. */

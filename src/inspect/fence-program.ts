@@ -5,7 +5,7 @@ import { readFile, realpath, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { errorText, systemReason } from '../base/errors.ts';
 import { FENCE_OPTION } from '../fence/launcher.ts';
-import type { FenceReport } from '../fence/report.ts';
+import type { FenceReport } from '../ctdb/fence-report.ts';
 import { hasExited } from '../process/process-table.ts';
 
 export type FenceProgram =

@@ -5,7 +5,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { readFenceReport } from '../../src/fence/report.ts';
+import { readFenceReport } from '../../src/ctdb/fence-report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { removeAddresses } from '../../src/fence/stop/addresses.ts';
 import { Sessions } from '../../src/fence/stop/sessions.ts';

@@ -1,8 +1,11 @@
 // What the packed binary answers in ctdbd's check at the end of a recovery. test/ctdb/sick-node.test.ts has the real CTDB.
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { LockCheck } from '../../src/election/lock-check.ts';
 import { SetupError } from '../../src/base/errors.ts';
+import { writeFenceReport } from '../../src/ctdb/fence-report.ts';
 import { connectTo } from '../support/control-contract.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
@@ -71,6 +74,28 @@ void describe('the check of a node that cannot read the lock [real time]', () =>
     assert.equal(await answerOf(ctdbd, [...DIRECTORY, '--cluster-id', `0x${await etcd.clusterId()}`]), '3');
     await logged(ctdbd, 'etcd-full');
   });
+
+  for (const [what, given, flags] of [
+    ['a majority', { directory: '/a/b/C', clusterId: '1' }, [0, 1, 1]],
+    ['the full lock string', {}, [0, 0, 1]],
+  ])
+    test(`passes without ${what} only if the fence has just seen the holder`, async () => {
+      await using ctdbd = await FakeCtdbd.start({});
+      const { pid } = ctdbd.process;
+      ctdbd.set({ flags });
+      await ctdbd.until('a node is lost', () => ctdbd.state.flags[2] === 1);
+      const check = new LockCheck(pid, given, { warning() {} });
+      const passes = () => check.excuses(new SetupError('name-missing', ''));
+      writeFileSync(join(ctdbd.base.base, 'etcd_fence.json'), '');
+      assert.equal(await passes(), false);
+      // The first is from before the clock was set back.
+      for (const ageMs of [-60_000, 3_500, 0]) {
+        await writeFenceReport(pid, { holderSeenAt: new Date(Date.now() - ageMs).toISOString() });
+        assert.equal(await passes(), ageMs === 0, String(ageMs));
+      }
+      check.onFreeLock();
+      assert.equal(await passes(), false);
+    });
 
   test('fails after a bug of the helper', async () => {
     await using ctdbd = await FakeCtdbd.start({});

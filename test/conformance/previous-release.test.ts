@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
-import { writeFenceReport } from '../../src/fence/report.ts';
+import { writeFenceReport } from '../../src/ctdb/fence-report.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { Authority } from '../support/certificates.ts';
 import { configOf } from '../support/config-text.ts';

@@ -7,7 +7,7 @@ import { processState, runChecked, spawnTied } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
 import { FENCED } from './support/log.ts';
 import { sendSignal } from './support/node.ts';
-import { tolerated } from './support/sickness.ts';
+import { tolerated, untilServedBy } from './support/sickness.ts';
 import { FILE_KEYS, NAMES, SiteEtcd } from './support/site-etcd.ts';
 import { stage } from './support/stage.ts';
 import { seconds } from './support/trial.ts';
@@ -59,6 +59,7 @@ const dies = (trial, node, before = () => undefined) => ({
     await before(trial.ctdb.others(node));
     await trial.powerOff(node);
   },
+  lasts: () => untilServedBy(trial, trial.ctdb.others(node)),
 });
 
 /** A stage on a new cluster, whose fences have never read the lock. `declare` gets its etcd too. */
@@ -66,7 +67,7 @@ function siteStage(title, options, declare) {
   const site = new SiteEtcd();
   stage(
     title,
-    () => site.start(options),
+    async () => ({ ...(await site.start(options)), ...options }),
     (scene) => declare(scene, site),
   );
 }
@@ -89,11 +90,29 @@ siteStage('nobody stops', {}, (scene, site) => {
       const lasts = async () => {
         await delay(STORAGE_BLOCKS_MS);
         await endHang();
-        await trial.untilTakenOver([leader]);
+        await script.lasts();
       };
       await play({ ...script, lasts, tolerated });
     });
   }
+});
+
+siteStage('of two nodes, the leader takes all addresses', { nodes: 2 }, (scene, site) => {
+  scene('when DNS falls silent, and the follower dies', (trial, play) =>
+    play(dies(trial, trial.other, () => silenceDns(trial, site))),
+  );
+
+  scene('when it loses the follower together with its files', (trial, play) => {
+    const { leader, other, network } = trial;
+    const fault = () => hangFiles(trial, [leader], FILE_KEYS).then(() => network.cut(leader, 'nodes'));
+    return play({ lost: [other], fault, lasts: () => untilServedBy(trial, [leader]), tolerated });
+  });
+});
+
+siteStage('with the bare lock string, nobody stops', { lockArguments: '' }, (scene) => {
+  scene('when the files of one follower hang, and the other dies', (trial, play) =>
+    play({ ...dies(trial, trial.other, () => hangFiles(trial, [trial.third], FILE_KEYS)), tolerated }),
+  );
 });
 
 const REPLACED = 'after new addresses, a new CA, certificate and password, nobody stops';

@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { writeFenceReport } from '../../src/fence/report.ts';
+import { writeFenceReport } from '../../src/ctdb/fence-report.ts';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { runAdmin } from '../support/admin-command.ts';

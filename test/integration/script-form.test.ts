@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { readFenceReport } from '../../src/fence/report.ts';
+import { readFenceReport } from '../../src/ctdb/fence-report.ts';
 import { inspectFenceProgram } from '../../src/inspect/fence-program.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';

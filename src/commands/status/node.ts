@@ -1,7 +1,7 @@
 /** This node: whether it serves, its fence, and the nodes that it misses. */
 import type { RunCommand } from '../../base/command.ts';
 import { type Output, paint, printable, type Style } from '../../cli/output.ts';
-import type { FenceReport } from '../../fence/report.ts';
+import type { FenceReport } from '../../ctdb/fence-report.ts';
 import { type NodeState, readNodeState } from '../../ctdb/tool/node-state.ts';
 import { type FenceProcess, findFence, findFenceReport } from '../../inspect/fence.ts';
 import { type NodeStatus, readNodeStatus } from '../../ctdb/tool/node-status.ts';

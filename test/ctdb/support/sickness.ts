@@ -4,6 +4,7 @@ import { appendFile, copyFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Authority } from '../../support/certificates.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
+import { waitFor } from '../../support/wait.ts';
 import { optionsOf, startEtcd } from './bed.ts';
 import { LOCK_DIRECTORY } from './cluster.ts';
 import { ETCD_ADDRESSES } from './hub.ts';
@@ -81,6 +82,15 @@ export async function sicken(trial, node, sickness, infect = SICKNESSES[sickness
 // The fence says so when it cannot read its file.
 export const tolerated = ['fence failed'];
 
+/** Resolves when these nodes have all files and all public addresses. A recovery that fails grants only the files. */
+export async function untilServedBy(trial, nodes) {
+  const { ctdb } = trial;
+  await trial.untilTakenOver(ctdb.others(...nodes));
+  const served = async () => (await Promise.all(nodes.map((node) => node.publicAddresses()))).flat();
+  const hasAll = async () => (await served()).length === ctdb.publicAddresses.length;
+  await waitFor('the public addresses have moved', hasAll, { withinMs: 60_000, everyMs: 250 });
+}
+
 /** The healthy node has to serve on, and gets the files of the two others. */
 function diesBeside(trial, dead, sick) {
   const [healthy] = trial.ctdb.others(sick, dead);
@@ -121,11 +131,15 @@ export function sickScenes(scene) {
     await play(diesBeside(trial, trial.leader, trial.other));
   });
 
-  // Its holder and its fence have kept the key. Alone it fails its recoveries, so the takeover waits for the cure.
+  // Its holder and its fence have kept the key. So the others stop, and its recovery has to succeed.
   scene('the leader has a missing key, and loses only the nodes', async (trial, play) => {
     const { leader, others, network } = trial;
     await sicken(trial, leader, 'a missing key');
-    await play({ tolerated, lost: others, fault: () => network.cut(leader, 'nodes') });
+    const lasts = () => untilServedBy(trial, [leader]);
+    await play({ tolerated, lost: others, fault: () => network.cut(leader, 'nodes'), lasts });
+    // The first attempt can end before the fence has noticed it.
+    const failures = trial.judge.lines(/failed to set recovery mode NORMAL/, [leader]);
+    assert.ok(failures.length <= 1, failures.join('\n'));
   });
 
   // Its holder renews over an open connection, so the others stop too, until its ban has released the lock.

@@ -15,6 +15,7 @@ const without = (lost) =>
 /**
  * Runs a fence, and returns what it has done as `[millisecond, action]`, and what it has reported.
  * @param stateAt the changes to ctdbd's state at a time; undefined while ctdbd hangs
+ * @param holder what etcd shows of the holder
  * @param tcp the changes to the kernel's settings
  * @param onRead called with the time of each reading of the whole state
  * @param releaseMs from the suspension until CTDB has released the addresses
@@ -28,6 +29,7 @@ function run({
   at = () => undefined,
   isEnabled = true,
   isLockFree = false,
+  holder,
   helpers = [],
   addressHosts = [0],
   releaseMs = 0,
@@ -96,7 +98,7 @@ function run({
       for (const on of reads.splice(0)) on(isEnabled);
       while (changes !== undefined && owed.length > 0) owed.shift()(stateOf({ ...FAST, ...changes }));
     } while (reads.length > 0);
-    if (isLockFree) onView?.({ sentAtMs: nowMs });
+    if (isLockFree || holder) onView?.({ sentAtMs: nowMs, holder });
   }
   const timesOf = (wanted) => actions.flatMap(([atMs, action]) => (action === wanted ? atMs : []));
   return { actions, reports, searches, timesOf };
@@ -395,4 +397,21 @@ for (const [name, stateAt, successesMs, expected] of [
       told.map(({ failedRecoveries }) => failedRecoveries?.count ?? 0),
       expected,
     );
+  });
+
+const holderOn = (pnn, renewedAfterMs) => ({ record: { addresses: [addressOf(pnn)] }, renewedAfterMs });
+
+for (const [name, holder, isTold, changes] of [
+  ['of a holder here that renews', holderOn(0, 1), true],
+  ['of one on a connected node', holderOn(1, 1), true],
+  ['nothing of one on a lost node', holderOn(2, 1), false],
+  ['nothing of one of another cluster', holderOn(9, 1), false],
+  ['nothing of one that was not seen to renew', holderOn(0, undefined), false],
+  ['nothing outside a recovery', holderOn(0, 1), false, { isRecovering: false }],
+  ['nothing while the nodes are only quiet', holderOn(0, 1), false, { nodes: without() }],
+])
+  test(`the fence tells the lock check ${name}`, () => {
+    const stateAt = (atMs) => (atMs < 1_000 ? {} : { nodes: without(2), isRecovering: true, ...changes });
+    const { reports } = run({ ms: 4_000, stateAt, holder, silentFromMs: 1_000, at: leads(0, Infinity) });
+    assert.equal(reports.filter((one) => 'holderSeenAt' in one).length > 1, isTold);
   });

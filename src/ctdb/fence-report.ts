@@ -1,5 +1,5 @@
 /**
- * What the fence tells the commands, in a file beside ctdbd's socket. A file can be read while ctdbd hangs, and outlives a
+ * What the fence tells the commands and the helper, in a file beside ctdbd's socket. A file can be read while ctdbd hangs, and outlives a
  * fence that is started again. Other releases read it too: add fields, change none.
  */
 import { hash } from 'node:crypto';
@@ -8,8 +8,8 @@ import { rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isSea } from 'node:sea';
 import { unlessGone } from '../process/process-table.ts';
-import { besideSocket } from '../ctdb/caller.ts';
-import { type Ctdbd, socketPathOf } from '../ctdb/socket/talk.ts';
+import { besideSocket } from './caller.ts';
+import { type Ctdbd, socketPathOf } from './socket/talk.ts';
 
 /** Instants are in ISO 8601. */
 export interface FenceReport {
@@ -33,6 +33,8 @@ export interface FenceReport {
   };
   /** The attempts at a recovery that have failed since the last success, and when the one after them began. */
   readonly failedRecoveries?: { readonly count: number; readonly at: string } | undefined;
+  /** When etcd has last shown that a connected node renews the lock. Only told in a recovery that lacks a node. */
+  readonly holderSeenAt?: string;
   /** Undefined while the fence cannot tell. `blind` is a clause that says why a stop would miss smbd's sessions. */
   readonly sight?: { readonly blind?: string | undefined } | undefined;
   /** In the script form, the SHA-256 of the bundle that the fence runs. /proc shows only Node.js as its program. */
