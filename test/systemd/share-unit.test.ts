@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked } from '../support/processes.ts';
+import { turnAutomountOff } from './automount.ts';
 import { firstLoggedAtMs, Machine } from './machine.ts';
 
 // A type of file system that can be mounted only while /storage-is-up exists. With /storage-leaves-mount it fails
@@ -180,6 +181,21 @@ for (const [title, release] of [
       const earlier = await units();
       assert.equal(await paste('share-unit', TWO_PATHS), 'Turn automount off for /srv/more files');
       assert.equal(await units(), earlier);
+    });
+
+    test('with its automount turned off, the storage mounts at boot, even without CTDB', async (t) => {
+      const types = async () => (await node.try(pageBlock('sh mount-test'))).output;
+      t.after(() => node.run('systemctl enable ctdb'));
+      await setUp('/srv/files');
+      await node.run(`systemctl stop /srv/files; systemctl disable ctdb
+        sed -i s/_netdev/_netdev,noauto,x-systemd.automount,x-systemd.idle-timeout=60/ /etc/fstab
+        systemctl daemon-reload`);
+      assert.equal(await types(), '');
+      await turnAutomountOff(node);
+      await node.shutDown();
+      await node.boot();
+      await node.until('systemctl is-active multi-user.target');
+      assert.equal(await types(), 'tmpfs\n');
     });
 
     test('the block binds a CTDB that already runs to the mount', async () => {
