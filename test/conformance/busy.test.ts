@@ -91,7 +91,8 @@ void describe('on a busy node', () => {
       for (const client of clients) client.destroy();
 
       const count = (path) => readFileSync(trace, 'utf8').split(`"/proc/${pid}/${path}`).length - 1;
-      assert.equal(count('net/unix'), isElection ? 1 : 0);
+      // A check looks for the socket only if it is slow, to hear of an election.
+      assert.ok((isElection ? [1] : [0, 1]).includes(count('net/unix')), `${count('net/unix')} searches`);
       assert.ok(count('fd/') > 0 && count('fd/') < 2 * own, `${count('fd/')} of ${own} descriptors`);
     });
 });

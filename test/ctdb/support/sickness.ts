@@ -137,9 +137,9 @@ export function sickScenes(scene) {
     await sicken(trial, leader, 'a missing key');
     const lasts = () => untilServedBy(trial, [leader]);
     await play({ tolerated, lost: others, fault: () => network.cut(leader, 'nodes'), lasts });
-    // The first attempt can end before the fence has noticed it.
+    // The first attempt for each lost node can end before the fence has noticed it.
     const failures = trial.judge.lines(/failed to set recovery mode NORMAL/, [leader]);
-    assert.ok(failures.length <= 1, failures.join('\n'));
+    assert.ok(failures.length <= others.length, failures.join('\n'));
   });
 
   // Its holder renews over an open connection, so the others stop too, until its ban has released the lock.
