@@ -2,35 +2,36 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { checkLock } from '../support/check-lock.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { HelperBase } from '../support/helper-base.ts';
 import { lacks, onHost } from '../support/namespaces.ts';
-
-const ownAddress = Object.values(networkInterfaces())
-  .flat()
-  .find(({ internal, family }) => !internal && family === 'IPv4')?.address;
+import { NEEDS_OWN_ADDRESS, OWN_ADDRESS } from '../support/own-address.ts';
 
 void describe('two nodes', () => {
   let clusters;
   before(async () => (clusters = await Promise.all([EtcdCluster.start(), EtcdCluster.start()])));
   after(() => Promise.all(clusters.map((cluster) => cluster.stop())));
 
-  test('each with an etcd that only itself can reach: 3, and a problem of check', async () => {
+  test('each with an etcd that only itself can reach: 3, and a problem of check', async (t) => {
     await using base = await HelperBase.make({ hosts: clusters[0].hosts, netbios_name: 'FILES' });
     await (await base.hold()).release();
-    await writeFile(join(base.base, 'nodes'), `${ownAddress}\n192.0.2.1\n`);
+    await writeFile(join(base.base, 'nodes'), `${OWN_ADDRESS}\n192.0.2.1\n`);
     await base.refuse('etcd-local');
     const verdict = async () =>
       (await checkLock(base)).findings.find(({ id }) => id === 'etcd-local')?.verdict;
     assert.equal(await verdict(), 'problem');
-    // The same port answers at an address that the other node reaches: it can be one etcd for both.
-    createServer().listen(clusters[0].member(0).clientPort, ownAddress).unref();
-    await (await base.hold()).release();
-    assert.equal(await verdict(), 'warning');
+    await t.test(
+      'an etcd whose port answers the other node too: 0, and a warning',
+      NEEDS_OWN_ADDRESS,
+      async () => {
+        createServer().listen(clusters[0].member(0).clientPort, OWN_ADDRESS).unref();
+        await (await base.hold()).release();
+        assert.equal(await verdict(), 'warning');
+      },
+    );
   });
 
   test('with two etcds, each in another order, and allow_reconnect = no: 3 on both', async () => {

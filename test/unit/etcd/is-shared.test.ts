@@ -1,17 +1,12 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { nodeAddresses } from '../../../src/ctdb/tool/nodes.ts';
 import { isShared } from '../../../src/etcd/is-shared.ts';
+import { NEEDS_OWN_ADDRESS, OWN_ADDRESS as own } from '../../support/own-address.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
-
-// An address of this machine that another one could reach.
-const own = Object.values(networkInterfaces())
-  .flat()
-  .find(({ internal, family }) => !internal && family === 'IPv4')?.address;
 
 const directory = await temporaryDirectory('nodes');
 const servers = ['127.0.0.1', '0.0.0.0'].map((address) => ({ address, server: createServer() }));
@@ -30,7 +25,7 @@ const judge = (host, port, nodes, listnodes = { kind: 'missing' }) => {
   );
 };
 
-void describe('an etcd that listens on loopback alone', { skip: own === undefined }, () => {
+void describe('an etcd that listens on loopback alone', () => {
   const portOf = (index) => servers[index].server.address().port;
 
   void it('is only here when CTDB has other nodes', async () => {
@@ -49,10 +44,12 @@ void describe('an etcd that listens on loopback alone', { skip: own === undefine
     assert.equal(await judge('127.0.0.1', portOf(0), ['203.0.113.1', '203.0.113.2']), 'no');
   });
 
-  void it('is probed at the address of this node, however that is spelled', async () => {
-    const nodes = ['2001:db8::1', `0:0:0:0:0:FFFF:${own}`];
-    assert.equal(await judge('127.0.0.1', portOf(0), nodes), 'no');
-    assert.equal(await judge('127.0.0.1', portOf(1), nodes), 'unclear');
+  void it('is probed at the address of this node, however that is spelled', NEEDS_OWN_ADDRESS, async () => {
+    for (const address of [own, `0:0:0:0:0:FFFF:${own}`]) {
+      const nodes = ['2001:db8::1', address];
+      assert.equal(await judge('127.0.0.1', portOf(0), nodes), 'no');
+      assert.equal(await judge('127.0.0.1', portOf(1), nodes), 'unclear');
+    }
   });
 
   void it('serves the only node there is', async () => {
@@ -63,9 +60,8 @@ void describe('an etcd that listens on loopback alone', { skip: own === undefine
   void it('serves nodes that are all on this host', async () =>
     assert.equal(await judge('127.0.0.1', portOf(0), ['127.0.0.1', '127.0.0.2']), 'yes'));
 
-  void it('can be reached by the others when it listens on all addresses, or is not on loopback', async () => {
-    assert.equal(await judge('127.0.0.1', portOf(1), [own, '192.0.2.1']), 'unclear');
-    assert.equal(await judge('etcd1.example.com', portOf(0), [own, '192.0.2.1']), 'yes');
+  void it('can be reached by the others when it is not on loopback', async () => {
+    assert.equal(await judge('etcd1.invalid', portOf(0), [own, '192.0.2.1']), 'yes');
     assert.equal(await isShared([], assert.fail), 'yes'); // srv_domain
   });
 });
