@@ -17,7 +17,7 @@ test('status shows a holder, check and handover leave it alone, and release ends
   assert.deepEqual([...new Set(verdicts.filter((verdict) => verdict !== 'note'))], ['ok']);
 
   const bin = await bench.script('ctdb', 'echo "connect() failed, errno=2" >&2; exit 1');
-  const env = { ...bench.environment, PATH: `${bin}:/usr/bin:/bin` };
+  const env = { ...bench.environment, PATH: `${bin}:${bench.environment.PATH}` };
   const handover = await runAdmin(['handover'], env);
   assert.equal(handover.status, 1);
   assert.match(handover.stderr, /\[handover-ctdb\]/);

@@ -114,7 +114,7 @@ void describe('an error that takes its time [real time]', { concurrency: 3 }, ()
 
   test('no lock name: neither netbios_name nor testparm', async () => {
     await using bench = await LockBench.make(cluster, { netbios_name: undefined });
-    const text = await failedInTime(bench, { env: { PATH: '/nonexistent' } });
+    const text = await failedInTime(bench);
     assert.match(text, /netbios_name/);
     assert.deepEqual(await bench.leftovers(), []);
   });
@@ -122,7 +122,7 @@ void describe('an error that takes its time [real time]', { concurrency: 3 }, ()
   test('no lock name: testparm hangs', async () => {
     await using bench = await LockBench.make(cluster, { netbios_name: undefined });
     const bin = await bench.script('testparm', 'exec sleep 60');
-    const text = await failedInTime(bench, { env: { PATH: `${bin}:/usr/bin:/bin` } });
+    const text = await failedInTime(bench, { env: { PATH: `${bin}:${bench.environment.PATH}` } });
     assert.match(text, /netbios_name/);
   });
 

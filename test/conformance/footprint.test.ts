@@ -39,6 +39,7 @@ const MAY_OPEN = [
     /^\/proc\/(uptime|thread-self\/stat|sys\/kernel\/(hostname|random\/boot_id))$|^\/etc\/localtime$/,
   ],
   ['the number of the lease', /^\/dev\/urandom$/],
+  ['the script that hides the machine’s ctdb', /\/(bin|missing)\/ctdb$/],
   [
     'bash, as the watchdog',
     /^\/dev\/tty$|^\/etc\/passwd$|^\/usr\/(share|lib)\/locale\/|^\/usr\/lib\/[\w-]+\/gconv\//,

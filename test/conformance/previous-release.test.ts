@@ -121,7 +121,7 @@ function compareWith(release) {
       'ctdb',
       'case "$*" in *leader | *pnn | *getpid) echo 5 ;; *) exit 1 ;; esac',
     );
-    const env = { ...bench.environment, PATH: `${bin}:/usr/bin:/bin` };
+    const env = { ...bench.environment, PATH: `${bin}:${bench.environment.PATH}` };
     const compareJson = async (command) =>
       assertNoneGone(
         ...(await outputsOf([command, '--json'], env)).map((text) => fieldsOf(JSON.parse(text))),

@@ -136,7 +136,7 @@ void describe('stdout and stderr', () => {
     const seen = join(bench.base, 'seen');
     const record = `ls -l /proc/$$/fd >${seen} 2>&1; echo "doing parameter netbios name = ${bench.name}" >&2`;
     const bin = await bench.script('testparm', `${record}; echo ${bench.name}`);
-    const holder = await bench.hold({ env: { PATH: `${bin}:/usr/bin:/bin` } });
+    const holder = await bench.hold({ env: { PATH: `${bin}:${bench.environment.PATH}` } });
     assert.equal((await bench.key())?.key.startsWith(bench.directory), true);
     const listing = readFileSync(seen, 'utf8');
     for (const pipe of [holder.answerPipe, ...holder.leaked])

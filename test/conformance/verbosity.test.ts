@@ -34,7 +34,7 @@ async function runToEnd(bench, options) {
 }
 
 const withTestparm = async (bench, body) => ({
-  PATH: `${await bench.script('testparm', body)}:/usr/bin:/bin`,
+  PATH: `${await bench.script('testparm', body)}:${bench.environment.PATH}`,
 });
 
 void describe('verbosity', () => {

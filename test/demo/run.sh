@@ -7,5 +7,5 @@ cd "$checkout"
 
 test/setup.sh --demo
 if test/allows.sh mount pid >/dev/null; then exec test/without-samba.sh node test/demo/demo.ts; fi
-# The demo starts no fence and runs no command. Of CTDB it uses only `ctdb listnodes`, which reads a file and asks no ctdbd.
-exec node test/demo/demo.ts
+# The demo starts no fence and runs no command. So no daemon is in its way, only a `ctdb` that lists the machine's nodes.
+PATH=$checkout/test/support/missing:$PATH exec node test/demo/demo.ts

@@ -12,7 +12,7 @@ import { LATEST_RELEASE, needsEtcdOption, releaseThatTakes } from '../support/et
 import { GUIDE_IDS } from '../support/failure-guide.ts';
 import { addLogins, ROOT } from '../support/live-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
-import { helperProgram } from '../support/mutex-parent.ts';
+import { helperProgram, SYSTEM_PATH } from '../support/mutex-parent.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { freePort } from '../support/ports.ts';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
@@ -87,7 +87,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
       const node = await CheckedNode.make(ON(cluster));
       await Promise.all([chmod(node.base, 0o755), chmod(join(node.base, 'etcd'), 0o644)]);
       const asNobody = ['--reuid=65534', '--regid=65534', '--clear-groups', helperProgram(), 'check'];
-      const env = { PATH: '/usr/bin:/bin', CTDB_BASE: node.base };
+      const env = { PATH: SYSTEM_PATH, CTDB_BASE: node.base };
       assert.equal((await run('setpriv', asNobody, { env })).status, 1); // the bugs of this old release
       await chmod(join(node.base, 'etcd'), 0o600);
       const refused = await run('setpriv', asNobody, { env });

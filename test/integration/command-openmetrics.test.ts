@@ -58,7 +58,7 @@ async function processNamed(bench, name, env = {}) {
 
 async function toolFor(bench, ctdbd, runState = 'RUNNING') {
   const answers = `case $* in *getpid) echo ${ctdbd.pid} ;; *runstate) echo ${runState} ;; *) echo 5 ;; esac`;
-  return { PATH: `${await bench.script('ctdb', answers)}:/usr/bin:/bin` };
+  return { PATH: `${await bench.script('ctdb', answers)}:${bench.environment.PATH}` };
 }
 
 void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEUS, () => {
@@ -81,7 +81,7 @@ void describe('status --openmetrics, on three members with TLS', NEEDS_PROMETHEU
     assert.equal(valueOf(free, 'lease_remaining_seconds'), undefined);
     const holder = await bench.hold();
     const [key] = await cluster.keys(bench.directory);
-    const held = await metrics(bench, { PATH: `${bin}:/usr/bin:/bin` });
+    const held = await metrics(bench, { PATH: `${bin}:${bench.environment.PATH}` });
     assert.equal(held.status, 0);
     assert.equal(held.stderr, '');
     assert.equal(valueOf(held, 'held'), 1);

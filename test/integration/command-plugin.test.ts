@@ -156,7 +156,7 @@ void describe('check --plugin, on three members', () => {
 
   test('counts no members if its time ends before it has asked them', async () => {
     await using bench = await LockBench.make(cluster, { ...ACCEPTED, netbios_name: undefined });
-    const PATH = await bench.script('testparm', 'exec /bin/sleep 5');
+    const PATH = `${await bench.script('testparm', 'exec sleep 5')}:${bench.environment.PATH}`;
     const { status, text } = await plugin({ environment: { ...bench.environment, PATH } }, '--timeout', '1');
     assert.equal(status, 3);
     assert.match(text, /testparm/);

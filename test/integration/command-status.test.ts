@@ -26,7 +26,7 @@ void describe('status, on three members', () => {
     const bin = await bench.script('ctdb', 'echo 5');
     const holder = await bench.hold();
     const [key] = await cluster.keys(bench.directory);
-    const env = { ...bench.environment, PATH: `${bin}:/usr/bin:/bin` };
+    const env = { ...bench.environment, PATH: `${bin}:${bench.environment.PATH}` };
     const { status, stdout, stderr } = await runAdmin(['status'], env);
     assert.equal(stderr, '');
     assert.equal(status, 0);
@@ -48,7 +48,7 @@ void describe('status, on three members', () => {
       { stdio: 'ignore', env: { ...process.env, ETCDCTL_API: '3' } },
     );
     await waitFor('etcdctl waits', async () => (await cluster.keys(bench.directory)).length === 2);
-    const env = { ...bench.environment, PATH: `${bin}:/usr/bin:/bin` };
+    const env = { ...bench.environment, PATH: `${bin}:${bench.environment.PATH}` };
     const { status, stdout } = await runAdmin(['status', '--json'], env);
     const json = JSON.parse(stdout);
     assert.equal(status, 0);
@@ -82,7 +82,7 @@ void describe('status, on three members', () => {
     await using bench = await LockBench.make(cluster);
     const bin = await bench.script('ctdb', 'case $* in *pnn) echo 1 ;; *) echo 2 ;; esac');
     const holder = await bench.hold();
-    const env = { ...bench.environment, PATH: `${bin}:/usr/bin:/bin` };
+    const env = { ...bench.environment, PATH: `${bin}:${bench.environment.PATH}` };
     const { stdout } = await runAdmin(['status'], env);
     assert.match(stdout, /^CTDB +leader is node 2, which does not agree;/m);
     await holder.release();
@@ -144,7 +144,10 @@ test('status without any member that answers says why, and that this node is fen
   await using bench = await LockBench.make(cluster);
   await bench.configure({ hosts: '127.0.0.1:1' });
   const frozen = `case $* in *statistics) echo frozen 1 ;; *runstate) echo RUNNING ;; *) printf '|Banned|\\n|0|' ;; esac`;
-  const env = { ...bench.environment, PATH: `${await bench.script('ctdb', frozen)}:/usr/bin:/bin` };
+  const env = {
+    ...bench.environment,
+    PATH: `${await bench.script('ctdb', frozen)}:${bench.environment.PATH}`,
+  };
   const [text, { status, stdout, stderr }] = await Promise.all([
     runAdmin(['status'], env),
     runAdmin(['status', '--json'], env),
@@ -162,7 +165,10 @@ test('a failure that is a sentence of its own gets no second "Cannot"', async ()
   await using cluster = await EtcdCluster.start();
   await using bench = await LockBench.make(cluster);
   await bench.configure({ netbios_name: undefined });
-  const env = { ...bench.environment, PATH: `${await bench.script('testparm', 'exit 1')}:/usr/bin:/bin` };
+  const env = {
+    ...bench.environment,
+    PATH: `${await bench.script('testparm', 'exit 1')}:${bench.environment.PATH}`,
+  };
   const { stderr } = await runAdmin(['status'], env);
   assert.match(stderr, /\[name-missing\]/);
   assert.equal(stderr.match(/Cannot/g).length, 1, stderr);

@@ -51,37 +51,51 @@ test("the machine's ctdb and its processes are hidden", async () => {
   assert.deepEqual([hidden.status, hidden.stdout, hidden.stderr], [127, '', '']);
 });
 
-// Although they are hidden, the machine's own tools and directories still have their names.
-const NO_SAMBA = `for d in /etc /run /usr/{,local/,local/samba/}libexec; do [ ! -d $d ] || mount -t tmpfs tmpfs $d; done
-export STAND_INS=\${PATH%%:*}; type() { PATH=$STAND_INS builtin type "$@"; }; export -f type`;
 const named = (name) => `read -r _ < <(printf '${name}' >/proc/self/comm; echo; sleep 600; :)`;
 // It exits once its parent has become sleep, which reaps nothing.
 const ZOMBIE = `{ (printf smbd >/proc/self/comm; until pgrep -x sleep; do :; done) & exec sleep 600; } >/dev/null &
 until pgrep --runstates Z smbd >/dev/null; do :; done`;
 
-/** Tries a command on a machine that forbids namespaces, and has only what `setUp` and `standIns` give it. */
-function withoutNamespaces(setUp, standIns) {
-  const script = `${NO_SAMBA}
+const SOCKET = '/run/ctdb/ctdbd.socket';
+const listener = (then) => `node -e 'net.createServer().listen("${SOCKET}", () => ${then})'`;
+
+/** Tries a command on a machine that forbids namespaces. It has CTDB's files and tools, and only the processes of `setUp`. */
+function withoutNamespaces(setUp, command = 'echo ran') {
+  const script = `for d in /etc /run; do mount -t tmpfs tmpfs $d; mkdir $d/ctdb; done
     ${setUp}
     unshare() { return 1; }; export -f unshare
-    test/without-samba.sh echo ran`;
-  return start([...inPidNamespace('asChild'), 'bash', '-ec', script], {}, standIns);
+    test/without-samba.sh ${command}`;
+  const tools = { ctdb: '', 'ctdb-config': '', testparm: '' };
+  return start([...inPidNamespace('asChild'), 'bash', '-ec', script], {}, tools);
 }
 
-test('without namespaces, the tests run beside systemctl and a dead smbd', async () => {
-  const { status, stdout, stderr } = await withoutNamespaces(ZOMBIE, { systemctl: '' });
+test('without namespaces, the tests run beside a dead smbd and the socket of a dead ctdbd', async () => {
+  const dead = `${listener('process.kill(process.pid, "SIGKILL")')} || test -S ${SOCKET}`;
+  const { status, stdout, stderr } = await withoutNamespaces(`${ZOMBIE}; ${dead}`);
   assert.deepEqual([status, stdout], [0, 'ran\n'], stderr);
 });
 
-for (const [sign, setUp, standIns] of [
-  ...['ctdb', 'testparm'].map((name) => [`/${name}`, '', { [name]: '' }]),
-  ...['/etc/ctdb', '/run/ctdb'].map((path) => [path, `mkdir ${path}`]),
+test("without namespaces, neither a test nor its helper finds the machine's tools", async () => {
+  const install = 'mount --bind "${PATH%%:*}" /usr/local/sbin';
+  const ask = `import { makeRunCommand } from "./src/process/run-command.ts";
+    import { ctdbEnvironment } from "./test/support/mutex-parent.ts";
+    for (const tool of ["ctdb", "ctdb-config", "testparm"])
+      for (const env of [process.env, ctdbEnvironment("/nonexistent"), {}])
+        console.log((await makeRunCommand(env)(tool, [], 20_000)).kind);`;
+  const { stdout, stderr } = await withoutNamespaces(install, `node -e '${ask}'`);
+  assert.equal(stdout, 'missing\nmissing\nexited\n'.repeat(3), stderr);
+});
+
+for (const [sign, setUp] of [
+  [`${SOCKET} answers`, `read -r _ < <(${listener('console.log()')})`],
+  ['ELOOP', `ln -s ${SOCKET} ${SOCKET}`],
+  ['node cannot', 'export NODE_OPTIONS=--no-such-option'],
   ...['ctdbd', 'smbd[10.0.0.9]'].map((name) => [name, named(name)]),
   ['/proc hides', 'mount -t proc -o hidepid=2 proc /proc'],
   ['stat cannot be read', 'mount -t tmpfs tmpfs /proc/$$'],
 ])
-  test(`without namespaces, nothing runs where Samba or CTDB may be: ${sign}`, async () => {
-    const { status, stdout, stderr } = await withoutNamespaces(setUp, standIns);
+  test(`without namespaces, nothing runs where Samba or CTDB may run: ${sign}`, async () => {
+    const { status, stdout, stderr } = await withoutNamespaces(setUp);
     assert.deepEqual([status, stdout], [1, '']);
     assert.ok(stderr.includes(sign), stderr);
   });

@@ -35,7 +35,7 @@ function shell(script) {
 async function checkWith(config, cluster) {
   const file = join(directory, 'etcd');
   await writeFile(file, `${here(config, cluster)}\naccept_warnings = version-bug, ${SLOWNESS_IDS.join()}\n`);
-  const { status, stdout, stderr } = await runAdmin(['check', '-c', file], { PATH: '/usr/bin:/bin' });
+  const { status, stdout, stderr } = await runAdmin(['check', '-c', file]);
   assert.equal(stderr, '');
   assert.equal(status, 0, stdout);
   assert.match(stdout, /^ok +permission /m);

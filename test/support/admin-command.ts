@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process';
-import { helperProgram } from './mutex-parent.ts';
+import { helperProgram, SYSTEM_PATH } from './mutex-parent.ts';
 import { run } from './processes.ts';
 import { patienceMs } from './real-time.ts';
 import { waitFor } from './wait.ts';
 
-// Without it a command would read the machine's /etc/ctdb. test/runner.sh sets the same for programs that inherit theirs.
-const NO_CTDB = { CTDB_BASE: '/nonexistent/ctdb' };
+// Without these a command would read the machine's /etc/ctdb, and ask its tools.
+const NO_CTDB = { CTDB_BASE: '/nonexistent/ctdb', PATH: SYSTEM_PATH };
 
 /** Runs the packed binary as an administrator does whose output goes into a pipe. */
 export function runAdmin(args, env) {

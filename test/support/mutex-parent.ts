@@ -19,10 +19,16 @@ export function helperProgram() {
   return HELPER_PROGRAM;
 }
 
+/** systemd's PATH, after the directory with which test/without-samba.sh hides the machine's tools if no mount can. */
+export const SYSTEM_PATH = [
+  ...(process.env.PATH ?? '').split(':').filter((directory) => directory.endsWith('/test/support/missing')),
+  '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+].join(':');
+
 /** What ctdbd gives its helpers: its own environment, which systemd made, and three variables more. */
 export function ctdbEnvironment(ctdbBase) {
   return {
-    PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+    PATH: SYSTEM_PATH,
     LANG: 'C.UTF-8',
     CTDB_BASE: ctdbBase,
     CTDB_LOGGING: 'syslog:nonblocking',
