@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the README's two commands on a fresh clone of HEAD, in what a default container is: a bare Debian 12 with nodejs and
-# npm, Docker's capabilities, and a PID 1 that reaps nothing. Needs root, and the network for apt and npm.
+# npm, Docker's capabilities, and a PID 1 that reaps nothing. Then again, after following the README from its top, and with
+# only loopback. Needs root, and the network for apt and npm.
 #
 # Usage: test/release/plain-container.sh [COMMAND…]     (a COMMAND, such as bash, runs there in their place)
 set -euo pipefail
@@ -11,8 +12,9 @@ who=plain-container
 [ "$EUID" -eq 0 ] || fail 'this needs root'
 . test/setup/apt.sh
 
-# Those of `npm test` that need namespaces. Any other that is not run is a failure.
-not_run=6
+# The tests of `npm test` that are not run for these reasons. Any other is a failure.
+need_namespaces=6
+need_address=2
 capabilities=-all$(printf ',+%s' audit_write chown dac_override fowner fsetid kill mknod net_bind_service net_raw setfcap \
   setgid setpcap setuid sys_chroot)
 
@@ -48,8 +50,9 @@ coproc {
 }
 read -r _ <&"${COPROC[0]}" || fail 'cannot start the container'
 init=$(<"/proc/$!/task/$!/children")
+network=()
 inside() {
-  nsenter --target "${init% }" --mount --pid --root --wd \
+  "${network[@]}" nsenter --target "${init% }" --mount --pid --root --wd \
     setpriv --bounding-set "$capabilities" --inh-caps -all env -i "${variables[@]}" "$@"
 }
 
@@ -57,7 +60,49 @@ if [ $# -gt 0 ]; then
   inside "$@"
   exit
 fi
-inside npm run demo
-# With the margin, test/release/run-steps.ts leaves the skipped tests to the line below.
-inside npm test 2>&1 | tee "$work/log" | sed 's/^/| /'
-[[ $(tail -n 1 "$work/log") == *" passed, 0 failed, $not_run not run" ]] || fail "want 0 failed and $not_run not run"
+
+# Usage: run_both NOT_RUN
+run_both() {
+  inside npm run demo
+  # With the margin, test/release/run-steps.ts leaves the skipped tests to the line below.
+  inside npm test 2>&1 | tee "$work/log" | sed 's/^/| /'
+  [[ $(tail -n 1 "$work/log") == *" passed, 0 failed, $1 not run" ]] || fail "want 0 failed and $1 not run"
+}
+run_both "$need_namespaces"
+
+say 'installing and configuring CTDB and our package'
+quietly inside DEBIAN_FRONTEND=noninteractive sh -ec 'npm run package -- --no-build --deb; apt-get update
+  apt-get install --yes --no-install-recommends ctdb samba-common-bin ./dist/ctdb-etcd-lock_*.deb'
+etc=$work/root/etc
+# At the default address, so that a helper without a configuration shows too.
+printf 'hosts = 127.0.0.1\nnetbios_name = FILES\n' >"$etc/ctdb/etcd"
+printf '[cluster]\ncluster lock = !/usr/libexec/ctdb/ctdb_etcd_lock\n' >"$etc/ctdb/ctdb.conf"
+# A test fails if its helper gets these nodes, or this name.
+printf '10.0.0.%d\n' 1 2 3 >"$etc/ctdb/nodes"
+printf '[global]\nnetbios name = SITE\n' >"$etc/samba/smb.conf"
+
+# From here on, the network is that of this stand-in for the site's etcd, which notes each connection.
+etcd='net.createServer((socket) => { fs.writeFileSync("/called", ""); socket.destroy(); })
+  .listen(2379, () => console.log("ready"))'
+# shellcheck disable=SC2016
+network=(unshare --net sh -ec 'chroot "$0" ip link set lo up; echo $$; exec "$@"' "$work/root")
+{ read -r pid && read -r _; } < <(inside node -e "$etcd") || fail 'cannot start the stand-in for etcd'
+network=(nsenter --target "$pid" --net)
+
+touch "$work/root/tmp/before"
+run_both $((need_namespaces + need_address))
+[ ! -e "$work/root/called" ] || fail 'a test has called the etcd that /etc/ctdb/etcd names'
+changed=$(inside find / -xdev -regex '/\(clone\|tmp\|root/\.npm\|proc\|sys\|dev/.*\)' -prune -o -cnewer /tmp/before -print)
+[ -z "$changed" ] || fail "the tests have changed ${changed//$'\n'/, }"
+inside ctdb_etcd_lock status &>/dev/null || true
+[ -e "$work/root/called" ] || fail 'the stand-in for etcd does not see the connection of the installed program'
+
+say 'starting CTDB'
+echo 127.0.0.1 >"$etc/ctdb/nodes"
+printf '[legacy]\nrealtime scheduling = false\n' >>"$etc/ctdb/ctdb.conf"
+inside sh -ec 'mkdir -p /run/ctdb; ctdbd'
+for script in test test:unit; do
+  if inside npm run "$script" &>"$work/log" || ! grep 'not started.* ctdb' "$work/log"; then
+    fail "npm run $script does not refuse beside a running CTDB"
+  fi
+done
