@@ -56,9 +56,11 @@ async function read(path: string, largestBytes: number): Promise<FileContent> {
     // Opening has an effect on some devices (/dev/watchdog), and waits for the writer of a FIFO.
     if (!(await stat(path)).isFile()) throw new FileError('kind', 'it is not a regular file');
     file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
-    const { mode, gid } = await file.stat();
-    // The size is not looked at: files of /proc report 0.
-    const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(largestBytes + 1), 0, largestBytes + 1);
+    const { mode, gid, size } = await file.stat();
+    const first = await file.read(Buffer.allocUnsafe(Math.min(size, largestBytes) + 1), { position: 0 });
+    // The size is only a hint, which saves megabytes: a file can grow, and those of /proc report 0.
+    const { bytesRead, buffer } =
+      first.bytesRead > size ? await file.read(Buffer.allocUnsafe(largestBytes + 1), { position: 0 }) : first;
     if (bytesRead > largestBytes) throw new FileError('kind', `it is larger than ${largestBytes} bytes`);
     return { bytes: buffer.subarray(0, bytesRead), mode: mode & 0o777, groupId: gid };
   } catch (error) {
