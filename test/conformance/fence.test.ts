@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { readFenceReport } from '../../src/ctdb/fence-report.ts';
-import { FENCE_TITLE } from '../../src/fence/launcher.ts';
+import { FENCE_TITLE, GUARD_OPTION } from '../../src/fence/launcher.ts';
 import { removeAddresses } from '../../src/fence/stop/addresses.ts';
 import { Sessions } from '../../src/fence/stop/sessions.ts';
 import { tickleClients } from '../../src/fence/stop/tickle.ts';
@@ -17,6 +17,9 @@ import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { inOwnNetwork, lacks } from '../support/namespaces.ts';
 import { freePort } from '../support/ports.ts';
 import { childrenOf, isRunning, processState, run, runChecked } from '../support/processes.ts';
+
+// After an interrupt, the guard of a `Sessions` of this process runs this file again, without what hides the machine's CTDB.
+if (process.argv.includes(GUARD_OPTION)) process.exit();
 
 const THIS_NODE = 0xf0000001;
 const [DISCONNECTED, STOPPED] = [0x1, 0x20];
