@@ -43,9 +43,10 @@ export function makeLockReader(settings: Settings, clock: Clock, log: Pick<Log, 
     const config = settings.lastPlace?.config;
     if (config === undefined) return;
     const { context, password } = secretsOf(config);
-    const hasTls = config.endpoints.some(({ secure }) => secure);
+    const reads = lookUpAll(config);
+    if (config.endpoints.some(({ secure }) => secure)) reads.push(context());
     // A password that is newer than the configuration may be meant for TLS. A watch reads it at each login.
-    const reads = [hasTls && context(), reloads && password(), ...lookUpAll(config)];
+    if (reloads) reads.push(password());
     await Promise.all(reads).catch((error: unknown) => {
       log.detail('info-fence', () => `Fence: cannot prepare a connection: ${errorText(error)}`);
     });
