@@ -145,6 +145,9 @@ export function stepsOf(paths) {
       'fence-stop': { lane: 'alone' },
       // After a reset, a starved recovery ends just while the fenced node releases its address: rare-cases.md#slow-release.
       'fence-given-up': { lane: 'alone' },
+      // In the fast profile, a fence has 1.5 s for its first reading by TLS. A starved etcd takes that long: rare-cases.md#slow-etcd.
+      'sick-node-4.17': { lane: 'alone' },
+      'sick-node-4.22': { lane: 'alone' },
       'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
       gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
     },
