@@ -12,7 +12,7 @@ import type { Config } from './config/config.ts';
 import { timingOf } from './config/timing.ts';
 import type { EtcdMember } from './etcd/etcd-member.ts';
 import { makeMembers } from './etcd/make-members.ts';
-import { lookUp } from './etcd/names.ts';
+import { forgetAddressesOf, lookUp } from './etcd/names.ts';
 import { keepSecrets, PATIENCE_MS, type Secrets } from './etcd/tls.ts';
 import { type LockSource, type LockView, watchLock } from './fence/lock-watch.ts';
 import type { Settings } from './fence/settings.ts';
@@ -43,7 +43,7 @@ export function makeLockReader(settings: Settings, clock: Clock, log: Pick<Log, 
     const config = settings.lastPlace?.config;
     if (config === undefined) return;
     const { context, password } = secretsOf(config);
-    const reads = lookUpAll(config);
+    const reads: Promise<unknown>[] = [lookUpAll(config)];
     if (config.endpoints.some(({ secure }) => secure)) reads.push(context());
     // A password that is newer than the configuration may be meant for TLS. A watch reads it at each login.
     if (reloads) reads.push(password());
@@ -64,7 +64,7 @@ export function makeLockReader(settings: Settings, clock: Clock, log: Pick<Log, 
       const { config, directory } = place;
       // A channel dials the known address at once. If the name has moved, another machine may get the password there.
       const late = sleepUntil(clock, clock.now() + PATIENCE_MS, ended.signal);
-      await Promise.race([Promise.allSettled(lookUpAll(config)), late]);
+      await Promise.race([lookUpAll(config).catch(() => undefined), late]);
       const cluster = ClusterGuard.of(config);
       all = makeMembers(config, { allowsPassword, secrets: secretsOf(config) });
       const guarded = all.map((member) => cluster.guard(member));
@@ -97,4 +97,16 @@ export function makeLockReader(settings: Settings, clock: Clock, log: Pick<Log, 
   return { prepare, watch };
 }
 
-const lookUpAll = ({ endpoints }: Config): Promise<unknown>[] => endpoints.map(({ host }) => lookUp(host));
+/**
+ * If DNS denies one name and has another, that member is retired. Without TLS, the next owner of its address would get the
+ * password. If DNS denies all names, it has failed. Rejects with the first failure.
+ */
+async function lookUpAll({ endpoints, login }: Config): Promise<void> {
+  const answers = await Promise.allSettled(endpoints.map(({ host }) => lookUp(host)));
+  const errors = answers.map((one) => (one.status === 'rejected' ? errorText(one.reason) : undefined));
+  if (login !== undefined && errors.includes(undefined))
+    for (const [nth, { host, secure }] of endpoints.entries())
+      if (!secure && errors[nth]?.includes('ENOTFOUND') === true) forgetAddressesOf(host);
+  const failure = errors.find((one) => one !== undefined);
+  if (failure !== undefined) throw new Error(failure);
+}

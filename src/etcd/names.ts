@@ -41,6 +41,9 @@ export function isLookedUp(host: string): boolean {
 /** The addresses that were last found for a name. */
 export const knownAddressesOf = (host: string): readonly string[] => known.get(host) ?? [];
 
+/** No channel dials the name from now on, until DNS has it again. */
+export const forgetAddressesOf = (host: string): boolean => known.delete(host);
+
 /** The zone of a link-local address can be the number of an interface, but sockets take its name only. */
 export function withNamedZone(address: string): string {
   const [bare = '', zone] = address.split('%');

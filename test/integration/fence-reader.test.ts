@@ -21,6 +21,14 @@ const PATIENCE = { withinMs: 30_000 };
 
 testWithOwnNames(import.meta.url, () => void describe("the fence's reader", inside));
 
+/** An answer of DNS is used for 5 s. After this, the next look-up asks again. */
+async function prepareEarlier({ mock: { timers } }, fence) {
+  timers.enable({ apis: ['setTimeout'] });
+  await fence.prepare();
+  timers.runAll();
+  timers.reset();
+}
+
 function inside() {
   let dns, ca, otherCa, tls, shared;
   let names = 0;
@@ -170,17 +178,32 @@ function inside() {
 
   test('does not dial the former address of a name [real time]', async (t) => {
     await using fence = await newFence();
-    // An answer of DNS is used for 5 s.
-    t.mock.timers.enable({ apis: ['setTimeout'] });
-    await fence.prepare();
-    t.mock.timers.runAll();
-    t.mock.timers.reset();
+    await prepareEarlier(t, fence);
     await using moved = await TcpProxy.start(shared.hosts, { address: '127.0.0.2', port: fence.port });
     dns.zones.set(fence.name, { addresses: ['127.0.0.2'] });
     dns.delayMs = 20;
     await fence.reads();
     assert.deepEqual([fence.relay.accepted, moved.accepted], [0, 1]);
   });
+
+  for (const [what, isDialed, change] of [
+    ['denies only that name', false, ([first]) => dns.zones.delete(first)],
+    ['denies all names', true, (all) => all.forEach((name) => dns.zones.delete(name))],
+    ['is silent about that name', true, ([first]) => dns.dropsNames.add(first)],
+  ])
+    test(`${isDialed ? 'sends the' : 'sends no'} password in plain text to a kept address if DNS ${what}`, async (t) => {
+      await using etcd = await EtcdCluster.start();
+      await using fence = await newFence(etcd);
+      const second = `second-${fence.name}`;
+      dns.zones.set(second, { addresses: ['127.0.0.1'] });
+      const hosts = `${fence.name}:${fence.port}, ${second}:${etcd.member(0).clientPort}`;
+      await writeFile(fence.at('etcd'), `hosts = ${hosts}\nusername = samba\npassword = right`);
+      await prepareEarlier(t, fence);
+      change([fence.name, second]);
+      await fence.prepare();
+      await fence.reads();
+      assert.equal(fence.relay.accepted > 0, isDialed);
+    });
 
   test('reads again after a restore, where etcd lets its token wait', async () => {
     await using etcd = await startEtcd();
