@@ -8,8 +8,7 @@ import { rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isSea } from 'node:sea';
 import { unlessGone } from '../process/process-table.ts';
-import { besideSocket } from './caller.ts';
-import { type Ctdbd, socketPathOf } from './socket/talk.ts';
+import { besideSocket, type Ctdbd, socketPathOf } from './caller.ts';
 
 /** Instants are in ISO 8601. */
 export interface FenceReport {

@@ -7,7 +7,7 @@ import type { RunCommand } from '../base/command.ts';
 import { systemReason } from '../base/errors.ts';
 import { readProcess } from '../process/process-table.ts';
 import { askCtdbPath } from './installation.ts';
-import type { Ctdbd } from './socket/talk.ts';
+import type { Ctdbd } from './caller.ts';
 import { outputOf, runCtdb } from './tool/run.ts';
 
 /** The path to which `ctdb` connects (samba, ctdb/common/path.c). It needs no answer from ctdbd. */

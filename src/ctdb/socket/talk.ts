@@ -1,13 +1,7 @@
 /** Short talks with a ctdbd over its socket, for what the tool `ctdb` cannot do or is too slow for. None rejects. */
-import { socketOf } from '../caller.ts';
+import { type Ctdbd, socketPathOf } from '../caller.ts';
 import { ControlClient } from './control.ts';
 import type { Daemon, DaemonState } from './control-port.ts';
-
-/** Its pid in /proc, which a helper knows, or the path of its socket, which a command finds (`findCtdbd`). */
-export type Ctdbd = number | string;
-
-/** @throws as `socketOf` does */
-export const socketPathOf = (ctdbd: Ctdbd): string => (typeof ctdbd === 'string' ? ctdbd : socketOf(ctdbd));
 
 /** Undefined when ctdbd was not found, has no socket, closes it, speaks another protocol, or has not let `talk` finish in time. */
 export function withCtdbd<Result>(
