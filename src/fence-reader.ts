@@ -98,15 +98,16 @@ export function makeLockReader(settings: Settings, clock: Clock, log: Pick<Log, 
 }
 
 /**
- * If DNS denies one name and has another, that member is retired. Without TLS, the next owner of its address would get the
- * password. If DNS denies all names, it has failed. Rejects with the first failure.
+ * If DNS denies one name and has the others, that member is retired. Without TLS, the next owner of its address would get the
+ * password. If most look-ups fail, the fault is in DNS: the rest may be addresses, or in /etc/hosts.
+ * Rejects with the first failure.
  */
 async function lookUpAll({ endpoints, login }: Config): Promise<void> {
   const answers = await Promise.allSettled(endpoints.map(({ host }) => lookUp(host)));
   const errors = answers.map((one) => (one.status === 'rejected' ? errorText(one.reason) : undefined));
-  if (login !== undefined && errors.includes(undefined))
-    for (const [nth, { host, secure }] of endpoints.entries())
-      if (!secure && errors[nth]?.includes('ENOTFOUND') === true) forgetAddressesOf(host);
-  const failure = errors.find((one) => one !== undefined);
-  if (failure !== undefined) throw new Error(failure);
+  const failures = errors.filter((one) => one !== undefined);
+  if (login !== undefined && 2 * failures.length <= endpoints.length)
+    for (const [nth, { host, secure, isAnonymous }] of endpoints.entries())
+      if (!secure && !isAnonymous && errors[nth]?.includes('ENOTFOUND') === true) forgetAddressesOf(host);
+  if (failures.length > 0) throw new Error(failures[0]);
 }

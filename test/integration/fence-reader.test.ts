@@ -196,7 +196,7 @@ function inside() {
       await using fence = await newFence(etcd);
       const second = `second-${fence.name}`;
       dns.zones.set(second, { addresses: ['127.0.0.1'] });
-      const hosts = `${fence.name}:${fence.port}, ${second}:${etcd.member(0).clientPort}`;
+      const hosts = `${fence.name}:${fence.port}, ${second}:${etcd.member(0).clientPort}, ${etcd.hosts}`;
       await writeFile(fence.at('etcd'), `hosts = ${hosts}\nusername = samba\npassword = right`);
       await prepareEarlier(t, fence);
       change([fence.name, second]);
