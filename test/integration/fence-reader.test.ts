@@ -49,7 +49,7 @@ function inside() {
   after(() => Promise.all([shared.stop(), dns[Symbol.asyncDispose]()]));
 
   /** A reader with files and a name of its own, which leads through `relay`. */
-  async function newFence(etcd = shared) {
+  async function newFence(etcd = shared, findEndpoints = async (config) => config) {
     const directory = await temporaryDirectory('fence');
     const at = (file) => join(directory, file);
     const [name, relay] = [`m${(names += 1)}.etcd.test`, await TcpProxy.start(etcd.hosts)];
@@ -61,7 +61,7 @@ function inside() {
       load: async () => (await loadConfig({ verbosity: 0, given: NO_IDENTITY }, at('etcd'))).config,
       onFailure: () => undefined,
       readCheckedLock: async () => undefined,
-      findEndpoints: async (config) => config,
+      findEndpoints,
       findDirectory: async () => '/_locks/_ctdb/READER/',
     });
     const events = [];
@@ -203,6 +203,22 @@ function inside() {
       await fence.prepare();
       await fence.reads();
       assert.equal(fence.relay.accepted > 0, isDialed);
+    });
+
+  for (const isAnonymous of [false, true])
+    test(`${isAnonymous ? 'keeps' : 'forgets'} a denied name of two that gets ${isAnonymous ? 'no' : 'the'} password`, async (t) => {
+      await using etcd = await EtcdCluster.start();
+      await using fence = await newFence(etcd, async (config) => ({
+        ...config,
+        endpoints: config.endpoints.map((one) => ({ ...one, isAnonymous })),
+      }));
+      const hosts = `${fence.name}:${fence.port}, ${etcd.hosts}`;
+      await writeFile(fence.at('etcd'), `hosts = ${hosts}\nusername = samba\npassword = right`);
+      await prepareEarlier(t, fence);
+      dns.zones.delete(fence.name);
+      await fence.prepare();
+      await fence.reads();
+      assert.equal(fence.relay.accepted > 0, isAnonymous);
     });
 
   test('reads again after a restore, where etcd lets its token wait', async () => {
