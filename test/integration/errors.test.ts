@@ -1,6 +1,7 @@
 // Each row of the table in src/etcd/errors.ts, made to happen: a release of a library that changes its words is noticed here.
 // Answers that no etcd gives are in strange-answers.test.ts, logins in etcd-client-auth.test.ts, names in names.test.ts.
 import assert from 'node:assert/strict';
+import { createPrivateKey } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
@@ -94,6 +95,17 @@ void describe('TLS', () => {
     test(id, async () => assert.equal(await fail(), id));
 });
 
+/** OpenSSL knows a wrong password by the padding. One in 256 yields a valid padding, and looks like a damaged key. */
+function wrongPasswordOf(keyFile) {
+  for (const passphrase of ['wrong1', 'wrong2', 'wrong3', 'wrong4'])
+    try {
+      createPrivateKey({ key: readFileSync(keyFile), passphrase });
+    } catch ({ code }) {
+      if (code === 'ERR_OSSL_BAD_DECRYPT') return passphrase;
+    }
+  assert.fail('OpenSSL calls none of the passwords wrong');
+}
+
 void describe('files of the configuration', () => {
   const fileOf = (name, text) => {
     writeFileSync(join(directory, name), text);
@@ -104,7 +116,7 @@ void describe('files of the configuration', () => {
     const own = await authority.issue();
     const other = await authority.issue();
     const locked = await encryptKey(own.keyFile, 'right', join(directory, 'locked.pem'));
-    const wrong = fileOf('wrong', 'wrong\n');
+    const wrong = fileOf('wrong', `${wrongPasswordOf(locked)}\n`);
     const text = fileOf('text', 'no PEM\n');
     assert.deepEqual(
       [
