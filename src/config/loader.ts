@@ -38,13 +38,19 @@ const FILE_KEYS = ['ca_cert', 'cert', 'key', 'key_password_file', 'password_file
 /**
  * Reads and checks the configuration, and looks at the files that it names.
  * @param defaultPath is read unless the command line names a file
+ * @param onParsed hears what the file itself says, before a file that it names can hang
  * @throws {ConfigError} with one line: the file, the line number, the key, the value and what was expected
  */
-export async function loadConfig(choice: ConfigChoice, defaultPath: string): Promise<LoadedConfig> {
+export async function loadConfig(
+  choice: ConfigChoice,
+  defaultPath: string,
+  onParsed?: (config: Config) => void,
+): Promise<LoadedConfig> {
   const path = choice.configFile ?? defaultPath;
   const source = await readSource(path, choice.configFile !== undefined);
   const file = new ConfigFile(path, source?.bytes ?? Buffer.alloc(0));
   const config = makeConfig(file, choice);
+  onParsed?.(config);
   await checkNamedFiles(file, source);
   return {
     config: source === undefined ? { ...config, file: undefined } : config,

@@ -334,17 +334,22 @@ void describe('the fence', { concurrency: 4 }, () => {
     await ctdbd.until('a later session is killed too', () => !isRunning(late.session));
   });
 
-  test('reads the key fence again before it acts', async () => {
-    await using ctdbd = await startNode({}, ['-vv']);
-    const smbd = await ctdbd.startSmbd();
-    await appendSetting(ctdbd, 'fence = no');
-    ctdbd.set(NODE_2_IS_LOST);
-    await ctdbd.until('the rule has a cause', () => /Fence: fence-no-etcd/.test(ctdbd.log));
-    await ctdbd.rounds(5);
-    assert.deepEqual([alive(smbd), ctdbd.state.bans], [ALL_OF_SMBD, 0]);
-    await appendSetting(ctdbd, 'fence = yes');
-    await ctdbd.until('the node is stopped', () => ctdbd.state.bans > 0 && !isRunning(smbd.session));
-  });
+  for (const [name, takeBack] of [
+    ['says yes', (ctdbd) => appendSetting(ctdbd, 'fence = yes')],
+    ['has a typo', (ctdbd) => appendSetting(ctdbd, 'fence = yess')],
+    ['is gone', ({ base }) => rm(base.configFile)],
+  ])
+    test(`obeys a new fence = no, until the file ${name}`, async () => {
+      await using ctdbd = await startNode({}, ['-vv']);
+      const smbd = await ctdbd.startSmbd();
+      await appendSetting(ctdbd, 'fence = no');
+      ctdbd.set(NODE_2_IS_LOST);
+      await ctdbd.until('the rule has a cause', () => /Fence: fence-no-etcd/.test(ctdbd.log));
+      await ctdbd.rounds(5);
+      assert.deepEqual([alive(smbd), ctdbd.state.bans], [ALL_OF_SMBD, 0]);
+      await takeBack(ctdbd);
+      await ctdbd.until('the node is stopped', () => ctdbd.state.bans > 0 && !isRunning(smbd.session));
+    });
 
   // The fence gives etcd 4 s to answer.
   for (const [name, damage] of [

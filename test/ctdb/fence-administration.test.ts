@@ -119,6 +119,27 @@ stage('the administrator turns the fence off', {}, (scene) => {
   });
 });
 
+/** Each node reaches etcd at the default address, so its file needs nothing but `fence = no`. */
+async function turnOnlyFenceOff({ nodes, etcd }) {
+  for (const node of nodes) {
+    const { address, endpoint } = etcd.member(node.pnn);
+    await node.run('sysctl', ['net.ipv4.conf.all.route_localnet=1']);
+    for (const rule of [
+      `OUTPUT --destination 127.0.0.1 --protocol tcp --dport 2379 --jump DNAT --to-destination ${endpoint}`,
+      `POSTROUTING --destination ${address} --jump SNAT --to-source ${node.address}`,
+    ])
+      await node.iptables('--table', 'nat', '--append', ...rule.split(' '));
+    await writeFile(join(node.plan.directory, 'etc/etcd'), 'fence = no\n');
+  }
+}
+
+stage('the administrator takes fence = no back', { prepare: turnOnlyFenceOff }, (scene) => {
+  scene('by deleting the file, and a node that is cut off stops in time', async (trial, play) => {
+    for (const { plan } of trial.ctdb.nodes) await rm(join(plan.directory, 'etc/etcd'));
+    await play({ ...followerIsCutOff(trial, 'nodes', 'etcd'), tolerated: ['fence failed'] });
+  });
+});
+
 stage('the fence and the administrator', {}, (scene) => {
   scene("an administrator's ban is not shortened", async (trial, play) => {
     const { other, network } = trial;

@@ -1,12 +1,14 @@
 // The fault that takes a node also takes what a new connection to etcd needs. The healthy nodes have to serve on.
 import assert from 'node:assert/strict';
-import { copyFile } from 'node:fs/promises';
+import { appendFile, copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { RENEW_MS } from '../../src/fence/timing.ts';
 import { processState, runChecked, spawnTied } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
-import { FENCED } from './support/log.ts';
+import { FENCED, GIVEN_UP } from './support/log.ts';
 import { sendSignal } from './support/node.ts';
+import { followerIsCutOff } from './support/scripts.ts';
 import { tolerated, untilServedBy } from './support/sickness.ts';
 import { FILE_KEYS, NAMES, SiteEtcd } from './support/site-etcd.ts';
 import { stage } from './support/stage.ts';
@@ -113,6 +115,26 @@ siteStage('with the bare lock string, nobody stops', { lockArguments: '' }, (sce
   scene('when the files of one follower hang, and the other dies', (trial, play) =>
     play({ ...dies(trial, trial.other, () => hangFiles(trial, [trial.third], FILE_KEYS)), tolerated }),
   );
+});
+
+siteStage('with fence = no', {}, (scene) => {
+  scene('a node that is cut off while its files hang stops only when that is taken back', (trial, play) => {
+    const { other } = trial;
+    const set = (value) => appendFile(join(other.plan.directory, 'etc/etcd'), `fence = ${value}\n`);
+    const { lost, fault: cut } = followerIsCutOff(trial, 'nodes', 'etcd');
+    const lasts = async () => {
+      await trial.awaitLine(GIVEN_UP, [other]);
+      await hangFiles(trial, [other], FILE_KEYS);
+      await trial.awaitLine(/\[fence-failed]$/, [other]);
+      // In this time the fence asks for the setting three times.
+      await delay(3 * RENEW_MS);
+      assert.deepEqual(trial.judge.lines(FENCED), []);
+      await set('yes');
+      await trial.awaitLine(FENCED, [other]);
+    };
+    const unfenced = ['granted twice', 'records lost', ...tolerated];
+    return play({ lost, fault: () => set('no').then(cut), lasts, tolerated: unfenced });
+  });
 });
 
 const REPLACED = 'after new addresses, a new CA, certificate and password, nobody stops';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ConfigError } from '../../../src/base/errors.ts';
 import { ConfigFile } from '../../../src/config/file.ts';
 import { makeConfig } from '../../../src/config/loader.ts';
 import { Settings } from '../../../src/fence/settings.ts';
@@ -13,7 +14,7 @@ function newSettings(config) {
   world.findEndpoints = async (found) => found;
   world.settings = new Settings({
     clock: world.clock,
-    load: () => world.load(),
+    load: (onParsed) => world.load(onParsed),
     findEndpoints: (found) => world.findEndpoints(found),
     readCheckedLock: async () => world.checked,
     findDirectory: async ({ name }) => name ?? assert.fail('testparm hangs'),
@@ -93,6 +94,34 @@ for (const part of ['load', 'findEndpoints'])
     const answers = Promise.all([world.settings.place(), world.settings.isEnabled()]);
     await world.clock.advance(STEP_MS);
     assert.deepEqual(await answers, [before, false]);
+  });
+
+/** A load that fails with `id`, or without one never ends. With `parsed`, the cause is a file that the configuration names. */
+const failing = (id, parsed) => (onParsed) => {
+  if (parsed) onParsed(parsed);
+  return id ? Promise.reject(new ConfigError(id, 'it fails')) : never();
+};
+
+for (const [what, isEnabled, ...loads] of [
+  ['is gone', true, async () => fileWith({ file: undefined, fence: true, endpoints: ['default'] })],
+  ['has a mistake', true, failing('conf-refused')],
+  ['has a mistake, and then hangs', true, failing('conf-refused'), failing('conf-hung')],
+  ['names a certificate that is gone', true, failing('conf-file', { fence: false })],
+  ['says yes, while a certificate is late', true, failing(undefined, { fence: true })],
+  ['says yes, while a certificate hangs', true, failing('conf-hung', { fence: true })],
+  ['hangs', false, failing('conf-hung')],
+  ['still says so, while a certificate hangs', false, failing('conf-hung', { fence: false })],
+  ['says so again after a mistake', false, failing('conf-refused'), async () => fileWith({ fence: false })],
+])
+  test(`fence = no ${isEnabled ? 'ends' : 'counts'} when the file ${what}, and the way to etcd stays`, async () => {
+    const world = newSettings(fileWith({ fence: false }));
+    const place = await world.settings.place();
+    let answer;
+    for (world.load of loads) {
+      answer = world.settings.isEnabled();
+      await world.clock.advance(STEP_MS);
+    }
+    assert.deepEqual([await answer, world.settings.isOutdated(place)], [isEnabled, false]);
   });
 
 test('a fence that has never read its file is enabled, and says that it has none', async () => {
