@@ -57,12 +57,12 @@ async function read(path: string, largestBytes: number): Promise<FileContent> {
     if (!(await stat(path)).isFile()) throw new FileError('kind', 'it is not a regular file');
     file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
     const { mode, gid, size } = await file.stat();
-    const first = await file.read(Buffer.allocUnsafe(Math.min(size, largestBytes) + 1), { position: 0 });
     // The size is only a hint, which saves megabytes: a file can grow, and those of /proc report 0.
-    const { bytesRead, buffer } =
-      first.bytesRead > size ? await file.read(Buffer.allocUnsafe(largestBytes + 1), { position: 0 }) : first;
-    if (bytesRead > largestBytes) throw new FileError('kind', `it is larger than ${largestBytes} bytes`);
-    return { bytes: buffer.subarray(0, bytesRead), mode: mode & 0o777, groupId: gid };
+    const expected = Math.min(size || largestBytes, largestBytes);
+    let bytes = await readNext(file, expected + 1);
+    if (bytes.length > expected) bytes = Buffer.concat([bytes, await readNext(file, largestBytes)]);
+    if (bytes.length > largestBytes) throw new FileError('kind', `it is larger than ${largestBytes} bytes`);
+    return { bytes, mode: mode & 0o777, groupId: gid };
   } catch (error) {
     if (error instanceof FileError) throw error;
     const { code, reason } = systemReason(error);
@@ -78,4 +78,10 @@ async function read(path: string, largestBytes: number): Promise<FileContent> {
   } finally {
     await file?.close();
   }
+}
+
+/** It names no position, because some files of FUSE cannot seek. */
+async function readNext(file: FileHandle, mostBytes: number): Promise<Buffer> {
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(mostBytes));
+  return buffer.subarray(0, bytesRead);
 }

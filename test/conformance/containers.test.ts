@@ -143,6 +143,19 @@ void describe('beside a file system that hangs [real time]', { concurrency: 3 },
     },
   );
 
+  test(
+    'a configuration that cannot seek is read whole, also beyond the size that it claims',
+    NEEDS_FUSE,
+    async () => {
+      await using etcd = await EtcdCluster.start();
+      const path = join(folder, 'config.stream');
+      writeFileSync(path, `hosts = ${etcd.hosts}\nnetbios_name = STREAM`);
+      await using base = await HelperBase.make({}, withFuseOn(path, `${path}.pid`));
+      await base.hold({ args: ['-c', path] });
+      assert.equal((await etcd.keys('/_locks/_ctdb/STREAM/')).length, 1);
+    },
+  );
+
   for (const [what, settings] of [
     ['a configuration', undefined],
     ['a ca_cert', (path) => ({ ca_cert: path, protocol: 'https' })],

@@ -2,9 +2,9 @@
 """Serves a file or a directory by FUSE: fuse-stand-in.py PATH PIDFILE
 
 A file of /proc is served as lxcfs serves /proc/uptime in a container: it counts from the start of this program. Another
-file is served as it is, and can be run. A directory is empty. After SIGUSR1 the program stops itself, and is a file
-system that hangs: everything that asks it for something waits, but can be killed.
-It ends with the process that started it.
+file is served as it is, and can be run. One named *.stream cannot seek, and claims a size of 1. A directory is empty.
+After SIGUSR1 the program stops itself, and is a file system that hangs: everything that asks it for something waits,
+but can be killed. It ends with the process that started it.
 """
 
 import ctypes
@@ -21,6 +21,7 @@ NO_REPLY = (FORGET, BATCH_FORGET, INTERRUPT)
 ENOSYS = 38
 FILE_MODE, DIRECTORY_MODE = stat.S_IFREG | 0o555, stat.S_IFDIR | 0o755
 PR_SET_PDEATHSIG = 1
+DIRECT_IO, NONSEEKABLE = 1, 4
 
 
 def main():
@@ -53,22 +54,23 @@ def main():
         _, opcode, unique = struct.unpack_from("<IIQ", request)
         if opcode in NO_REPLY:
             continue
-        body = answer(opcode, request[40:], started, mode, content)
+        body = answer(opcode, request[40:], started, mode, content, path.endswith(".stream"))
         error, body = (0, body) if body is not None else (-ENOSYS, b"")
         os.write(fuse, struct.pack("<IiQ", 16 + len(body), error, unique) + body)
 
 
-def answer(opcode, argument, started, mode, content):
+def answer(opcode, argument, started, mode, content, is_stream):
     """The body of a reply (linux/fuse.h); None for what it cannot do."""
     if opcode == INIT:
         # Version 7.8: short enough a reply for every kernel.
         return struct.pack("<IIIIHHI", 7, 8, 0, 0, 0, 0, 4096)
     if opcode == GETATTR:
-        attributes = struct.pack("<QQQQQQIIIIIIIII", 1, len(content or b""), 0, 0, 0, 0, 0, 0, 0, mode, 1, 0, 0, 0, 0)
+        size = 1 if is_stream else len(content or b"")
+        attributes = struct.pack("<QQQQQQIIIIIIIII", 1, size, 0, 0, 0, 0, 0, 0, 0, mode, 1, 0, 0, 0, 0)
         return struct.pack("<QII", 0, 0, 0) + attributes[:80]
     if opcode == OPEN:
-        direct_io = 1 if content is None else 0
-        return struct.pack("<QII", 1, direct_io, 0)
+        flags = DIRECT_IO | NONSEEKABLE if is_stream else DIRECT_IO if content is None else 0
+        return struct.pack("<QII", 1, flags, 0)
     if opcode == READ:
         offset, size = struct.unpack_from("<QI", argument, 8)
         uptime = f"{time.monotonic() - started:.2f} 0.00\n".encode()
