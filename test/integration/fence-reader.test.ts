@@ -1,6 +1,6 @@
 // What the fence keeps for a fault, and what it lets go. test/ctdb/fence-prepared.test.ts has the packed fence, and files that hang.
 import assert from 'node:assert/strict';
-import { copyFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { loadConfig } from '../../src/config/loader.ts';
@@ -182,6 +182,7 @@ function inside() {
     await using moved = await TcpProxy.start(shared.hosts, { address: '127.0.0.2', port: fence.port });
     dns.zones.set(fence.name, { addresses: ['127.0.0.2'] });
     dns.delayMs = 20;
+    t.after(() => (dns.delayMs = 0));
     await fence.reads();
     assert.deepEqual([fence.relay.accepted, moved.accepted], [0, 1]);
   });
@@ -220,6 +221,17 @@ function inside() {
       await fence.reads();
       assert.equal(fence.relay.accepted > 0, isAnonymous);
     });
+
+  test('keeps a denied name of two with TLS', async (t) => {
+    await using fence = await newFence();
+    const config = await readFile(fence.at('etcd'), 'utf8');
+    await writeFile(fence.at('etcd'), config.replace('\n', `, https://${shared.hosts}\n`));
+    await prepareEarlier(t, fence);
+    dns.zones.delete(fence.name);
+    await fence.prepare();
+    await fence.reads();
+    assert.ok(fence.relay.accepted > 0);
+  });
 
   test('reads again after a restore, where etcd lets its token wait', async () => {
     await using etcd = await startEtcd();

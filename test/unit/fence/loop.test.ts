@@ -16,6 +16,7 @@ const without = (lost) =>
  * Runs a fence, and returns what it has done as `[millisecond, action]`, and what it has reported.
  * @param stateAt the changes to ctdbd's state at a time; undefined while ctdbd hangs
  * @param holder what etcd shows of the holder
+ * @param readingMs how long etcd has taken to show it
  * @param tcp the changes to the kernel's settings
  * @param onRead called with the time of each reading of the whole state
  * @param releaseMs from the suspension until CTDB has released the addresses
@@ -30,6 +31,7 @@ function run({
   isEnabled = true,
   isLockFree = false,
   holder,
+  readingMs = 0,
   helpers = [],
   addressHosts = [0],
   releaseMs = 0,
@@ -98,7 +100,7 @@ function run({
       for (const on of reads.splice(0)) on(isEnabled);
       while (changes !== undefined && owed.length > 0) owed.shift()(stateOf({ ...FAST, ...changes }));
     } while (reads.length > 0);
-    if (isLockFree || holder) onView?.({ sentAtMs: nowMs, holder });
+    if (isLockFree || holder) onView?.({ sentAtMs: nowMs - readingMs, holder });
   }
   const timesOf = (wanted) => actions.flatMap(([atMs, action]) => (action === wanted ? atMs : []));
   return { actions, reports, searches, timesOf };
@@ -415,3 +417,10 @@ for (const [name, holder, isTold, changes] of [
     const { reports } = run({ ms: 4_000, stateAt, holder, silentFromMs: 1_000, at: leads(0, Infinity) });
     assert.equal(reports.filter((one) => 'holderSeenAt' in one).length > 1, isTold);
   });
+
+test('the fence dates its sight of the holder from the send of the reading', (t) => {
+  t.mock.timers.enable({ apis: ['Date'], now: 10_000 });
+  const stateAt = (atMs) => (atMs < 1_000 ? {} : { nodes: without(2), isRecovering: true });
+  const { reports } = run({ ms: 4_000, stateAt, holder: holderOn(1, 1), readingMs: 700 });
+  assert.equal(Date.parse(reports.findLast((one) => 'holderSeenAt' in one).holderSeenAt), 9_300);
+});
