@@ -55,7 +55,7 @@ export async function nameInSmbConf(run: RunCommand): Promise<string> {
   if (name === undefined) {
     const what =
       printed === ''
-        ? 'testparm is missing, or printed nothing'
+        ? 'testparm is missing, or cannot load smb.conf: testparm -s shows a mistake in that file'
         : `testparm printed ${quote(printed)}, want ${want}`;
     throw nameless('name-missing', what);
   }

@@ -24,7 +24,7 @@ export interface ConfigFacts {
   readonly nameFailure?: Diagnostic;
   /** The name that smb.conf sets, where the lock takes its name from elsewhere. */
   readonly sambaName?: string | undefined;
-  /** The path of smb.conf, where it names the lock and includes the registry. */
+  /** The path of smb.conf, where it names the lock and uses the registry. */
   readonly smbConfWithRegistry?: string | undefined;
 }
 
@@ -54,7 +54,7 @@ export async function inspectConfig(choice: ConfigChoice, system: System): Promi
       : { name, directory: lockDirectory(config.lockPrefix, config.locksDir, name) }),
     ...(isNamed
       ? { sambaName: await nameInSmbConf(run).catch(() => undefined) }
-      : { smbConfWithRegistry: await ifIncludesRegistry(env['SMB_CONF_PATH'] ?? '/etc/samba/smb.conf') }),
+      : { smbConfWithRegistry: await ifUsesRegistry(env['SMB_CONF_PATH'] ?? '/etc/samba/smb.conf') }),
   };
 }
 
@@ -69,8 +69,8 @@ async function writableFiles({ file, tls, login }: Config): Promise<string[]> {
   return writable;
 }
 
-async function ifIncludesRegistry(path: string): Promise<string | undefined> {
+async function ifUsesRegistry(path: string): Promise<string | undefined> {
   const file = await readFileInTime(path, LARGEST_SMB_CONF_BYTES).catch(() => undefined);
-  const text = file?.bytes.toString() ?? '';
-  return /^[ \t]*(?:include|config[ \t]*backend)[ \t]*=[ \t]*registry/im.test(text) ? path : undefined;
+  const text = file?.bytes.toString().replace(/[ \t]/g, '') ?? '';
+  return /^((include|configbackend)=registry|registryshares=(yes|true|on|1))/im.test(text) ? path : undefined;
 }

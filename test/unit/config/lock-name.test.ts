@@ -47,11 +47,12 @@ for (const [printed, setting, result] of [
   test(`${printed || 'nothing'} from testparm, with ${setting ?? 'no name'} in smb.conf, is ${result}`, async () =>
     assert.equal(await nameWith(printed, setting), result));
 
-test('the rule for a name is stated only if testparm has printed one', async () => {
+test('the rule for a name is stated if testparm has printed one, and otherwise smb.conf is a suspect', async () => {
   for (const stdout of ['', 'A B']) {
     const run = () => Promise.resolve({ kind: 'exited', code: 0, stdout, stderr: '' });
     const { message } = await findLockName(UNNAMED, run).catch((error) => error);
     assert.equal(message.includes(KEYS.netbios_name.want), stdout !== '', message);
+    assert.equal(message.includes('smb.conf'), stdout === '', message);
   }
 });
 

@@ -85,7 +85,7 @@ export function* checkRegistry({ smbConfWithRegistry: path }: Facts): Findings {
   if (path === undefined) return;
   yield warning(
     'name-registry',
-    `"${path}" includes the registry, which testparm reads through CTDB, and CTDB waits for this lock`,
+    `"${path}" uses the registry, which testparm reads through CTDB, and CTDB waits for this lock`,
     `set netbios_name, or --directory in the lock string of ${PROGRAM}`,
   );
 }
