@@ -241,8 +241,16 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
 
   test('a lock without a name where smb.conf has the registry, for which testparm waits, is a warning', async () => {
     const node = await CheckedNode.make({ hosts: cluster.hosts });
-    await node.write('smb.conf', '[global]\n include = registry\n');
-    assert.deepEqual(verdictsOf(await check(node), 'name-registry'), ['warning']);
+    for (const [lines, ...verdicts] of [
+      ['registry shares = no\n; registry shares = yes'],
+      ['registry shares = yes', 'warning'],
+      ['Registry  Shares=True\r', 'warning'],
+      ['config backend = registry', 'warning'],
+      ['include = registry', 'warning'],
+    ]) {
+      await node.write('smb.conf', `[global]\n ${lines}\n`);
+      assert.deepEqual(verdictsOf(await check(node), 'name-registry'), verdicts, lines);
+    }
     await node.configure(ON(cluster));
     assert.deepEqual(verdictsOf(await check(node), 'name-registry'), []);
   });
@@ -287,17 +295,20 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
   test('a full database is a problem, and the recipe of docs/reference/etcd.md mends it', async () => {
     const node = await CheckedNode.make(ON(cluster));
     await fillDatabase(cluster);
-    // With --cluster, etcdctl would wait for the dead one.
     await cluster.member(0).stop();
     const json = await check(node);
     assert.deepEqual([json.verdict, ...verdictsOf(json, 'etcd-full')], ['broken', 'problem']);
     const PATH = `${dirname(etcdProgram(cluster.release, 'etcdctl'))}:${process.env['PATH']}`;
     const env = { PATH, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: cluster.hosts };
-    const [, remedy] = /^run (etcdctl compact \d+ .*defrag.*disarm)$/.exec(
-      withId(json, 'alarms-raised')[0]?.remedy,
-    );
-    // The second time, the history is compacted already.
-    await runChecked('bash', ['-c', `${remedy} && ${remedy}`], { env });
+    // While a member is down, the steps of "Defragment" take the place of one line. Like a terminal, this goes on after a failure.
+    const defragment = `members=$(etcdctl endpoint status | tr -d ,)
+      read -r leader _ < <(awk '$6 == "true"' <<< "$members")
+      read -r other id _ < <(awk '$6 == "false"' <<< "$members")
+      ETCDCTL_ENDPOINTS=$other etcdctl defrag --command-timeout=10m &&
+        ETCDCTL_ENDPOINTS=$leader etcdctl move-leader $id &&
+        ETCDCTL_ENDPOINTS=$leader etcdctl defrag --command-timeout=10m || exit`;
+    const recipe = pageBlock('sh full').replace(/^etcdctl defrag.*/m, () => defragment);
+    await runChecked('bash', ['-c', recipe], { env, limitMs: 120_000 });
     // It can raise the alarm again, because its own database is still full.
     cluster.member(0).start();
     const { endpoint } = cluster.member(0);

@@ -2,6 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import assert from 'node:assert/strict';
 import { CERTIFY } from '../support/existing-etcd.ts';
+import { pageBlock } from '../support/page-blocks.ts';
 
 async function type({ site, node }, command) {
   const { status, output } = await site.onNode(node, command);
@@ -21,11 +22,13 @@ const run = async (remedy, hand) => {
 };
 
 /** As reference/etcd.md says. A member that lags can check a token before it has learnt of it (etcd-io/etcd#18437). */
-const runAndRepeatDefrag = (remedy, hand) =>
-  run(remedy, hand).catch((error) => {
+async function makeRoom(remedy, { admin }) {
+  assert.match(remedy, /When the database is full/);
+  await admin(pageBlock('sh full')).catch((error) => {
     if (!/Failed to defragment .*invalid auth token/.test(error.message)) throw error;
-    return run(remedy.replace(/etcdctl compact [^;]*; /, ''), hand);
+    return admin(pageBlock('sh full').replace(/^etcdctl compact.*/m, ''));
   });
+}
 
 /** `set KEY = VALUE`, in the helper's file. */
 const set = (remedy, hand) => {
@@ -197,7 +200,7 @@ export const BREAKAGES = [
         "head -c 1000000 /dev/zero | tr '\\0' x > fill; for i in $(seq 40); do etcdctl put /fill < fill || break; done",
       );
     },
-    steps: [{ id: 'alarms-raised', mend: runAndRepeatDefrag }],
+    steps: [{ id: 'alarms-raised', mend: makeRoom }],
   },
   {
     what: "a stranger's key is in the lock's directory",

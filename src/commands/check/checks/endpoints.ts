@@ -76,7 +76,7 @@ function* authentication({ endpoint, token, authenticationMs, lookupMs }: Probe,
     yield warning(
       'login-off',
       'authentication is off: anyone who reaches etcd can take the lock',
-      'run etcdctl auth enable, once users and roles exist',
+      "ask etcd's owner to turn it on, once all nodes, the holder and all other clients have credentials",
       endpoint,
     );
     return;
