@@ -33,6 +33,16 @@ async function fenceOf(node) {
   return [plugin, fence?.state, metric?.[1]];
 }
 
+/** The plugin's status and line, with a new ctdb.conf that has the mark and the option of ocf:heartbeat:CTDB. */
+async function pluginUnderPacemaker(node) {
+  await shell(
+    node,
+    "sed -i -e '1i # CTDB-RA: Auto-generated' -e 's/cluster lock/recovery lock/' /etc/ctdb/ctdb.conf",
+  );
+  const { status, stdout } = await node.run(HELPER, ['check', '--plugin', '--timeout', '50'], 60_000);
+  return `${status} ${stdout}`;
+}
+
 const fenceProcess = (node) =>
   waitFor('the fence runs', () => node.processes().find(({ title }) => title === FENCE_TITLE));
 
@@ -107,6 +117,15 @@ void describe('on a cluster of three nodes', () => {
     assert.deepEqual(await complaints(leader), []);
   });
 
+  void it('disabled nodes are a warning when no other is left', async () => {
+    for (const one of bed.ctdb.others(node)) await one.ctdb('disable');
+    assert.deepEqual(await complaints(node), []);
+    await node.ctdb('disable');
+    assert.deepEqual(await complaints(node), ['warning ctdb-node-down']);
+    for (const one of bed.ctdb.nodes) await one.ctdb('enable');
+    await bed.ctdb.allOk();
+  });
+
   void it('a node that is down is a warning', async () => {
     const [gone] = bed.ctdb.others(leader, node);
     await gone.ctdb('shutdown');
@@ -117,6 +136,11 @@ void describe('on a cluster of three nodes', () => {
     assert.deepEqual(await complaints(node), ['warning ctdb-node-down']);
     const { nodes } = JSON.parse(await output(node, 'status', '--json'));
     assert.equal(nodes[gone.pnn].state, 'disconnected');
+  });
+
+  void it('under Pacemaker, a node in standby is a warning', async () => {
+    const [gone] = bed.ctdb.others(leader, node);
+    assert.match(await pluginUnderPacemaker(gone), /^1 CTDB LOCK WARNING .*\[ctdb-dead]/);
   });
 
   void it('CTDB that is enabled and dead on all nodes is critical, unless it has only just been set up', async () => {
@@ -135,6 +159,13 @@ void describe('on a cluster of three nodes', () => {
     assert.match(await plugin(process.hrtime.bigint() / 1_000n), /^CTDB LOCK CRITICAL .*\[ctdb-dead]/);
     await shell(node, "touch -d '2 hours ago' /etc/ctdb/ctdb.conf");
     assert.match(await plugin(0), /^CTDB LOCK CRITICAL .*\[ctdb-dead]/);
+  });
+
+  void it('under Pacemaker, CTDB that is off on all nodes is critical at once', async () => {
+    assert.match(
+      await pluginUnderPacemaker(node),
+      /^2 CTDB LOCK CRITICAL .*crm_resource --cleanup.*\[ctdb-dead]/,
+    );
   });
 });
 

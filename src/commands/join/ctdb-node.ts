@@ -7,6 +7,7 @@ import type { Bundle } from '../../bundle/format.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
 import type { ConfigFile } from '../../config/file.ts';
 import { defaultRefreshMs } from '../../config/timing.ts';
+import { isFromPacemaker } from '../../ctdb/files/conf.ts';
 import { askCtdbConfig } from '../../ctdb/files/ctdb-config.ts';
 import { DROP_IN_FILES } from '../../ctdb/files/drop-in.ts';
 import { lockStringOf } from '../../ctdb/files/lock-string.ts';
@@ -53,7 +54,7 @@ export async function planCtdbNode(
   // A string for this etcd stays as the administrator has it: CTDB compares it between the nodes.
   const lock = namesCluster(old.lock, cluster.id) ? old.lock : lockStringOf(cluster);
   const isRunning = await isRunningWith(lock, plan, options, context.run);
-  const isPacemaker = /^# CTDB-RA:/m.test(old.text);
+  const isPacemaker = isFromPacemaker(old);
   if (old.lock !== lock && (isPacemaker || (old.lock !== '' && !options.prepare))) {
     const [message, remedy] = isPacemaker
       ? ['Pacemaker writes ctdb.conf', `set ctdb_recovery_lock of its CTDB resource to ${lock}`]

@@ -20,6 +20,9 @@ export interface CtdbConf {
   readonly leaderTimeoutS: number | undefined;
 }
 
+/** Pacemaker's resource agent, ocf:heartbeat:CTDB, writes the file anew each time that it starts CTDB. */
+export const isFromPacemaker = ({ text }: CtdbConf): boolean => /^# CTDB-RA:/m.test(text);
+
 const LARGEST_FILE_BYTES = 65_536;
 
 // The exit status for an option that this release does not have: ENOENT.

@@ -1,4 +1,5 @@
 import { describeContender } from '../../contender.ts';
+import { isFromPacemaker } from '../../../ctdb/files/conf.ts';
 import { nodeOfHolder } from '../../../ctdb/holder-node.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
@@ -71,12 +72,19 @@ export function* checkDaemon(facts: Facts): Findings {
 }
 
 /** A node that has just been set up is checked before CTDB is started. Any other one serves no files. */
-function notRunning({ service, lockString }: CtdbFacts, isLockFree: boolean): Finding {
+function notRunning({ conf, service, lockString }: CtdbFacts, isLockFree: boolean): Finding {
+  const state = `not running on this node${isLockFree ? ', and nobody holds the lock that it names' : ''}`;
+  if (lockString.kind === 'helper' && isFromPacemaker(conf))
+    return (isLockFree ? problem : warning)(
+      'ctdb-dead',
+      `CTDB is managed by Pacemaker and ${state}`,
+      "see crm_mon -1rf; if a start has failed, repair what CTDB's log names, then run crm_resource --cleanup --resource with the name of CTDB's resource",
+    );
   if (service === undefined || lockString.kind !== 'helper' || service.untriedForMs < JUST_SET_UP_MS)
     return note('ctdb-stopped', 'CTDB is not running on this node');
   return (service.isWanted && isLockFree ? problem : warning)(
     'ctdb-dead',
-    `CTDB is ${service.isWanted ? 'enabled and ' : ''}not running on this node${isLockFree ? ', and nobody holds the lock that it names' : ''}`,
+    `CTDB is ${service.isWanted ? 'enabled and ' : ''}${state}`,
     `${isLockFree ? 'if CTDB runs on another node, first make the cluster lock here the same as ctdb getreclock there; ' : ''}start it, and if it fails or waits, see its log, systemctl status ctdb, and whether the storage is mounted`,
   );
 }

@@ -4,6 +4,7 @@ import { nearest } from '../../../base/nearest.ts';
 import { PROGRAM } from '../../../cli/table.ts';
 import type { Identity } from '../../../config/config.ts';
 import { KEYS } from '../../../config/keys.ts';
+import { isFromPacemaker } from '../../../ctdb/files/conf.ts';
 import { formatLockString } from '../../../ctdb/files/lock-string.ts';
 import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
@@ -67,10 +68,10 @@ function wantedLockString(facts: Facts, { lockString }: CtdbFacts): string | und
   );
 }
 
-function howToSet(wanted: string | undefined, { conf: { text, option, lock } }: CtdbFacts): string {
+function howToSet(wanted: string | undefined, { conf }: CtdbFacts): string {
+  const { option, lock } = conf;
   if (wanted === undefined) return `fix the problems above, and check prints the line for ${option}`;
-  // Pacemaker's resource agent writes the file anew at each start.
-  if (/^# CTDB-RA:/m.test(text))
+  if (isFromPacemaker(conf))
     return `set the parameter ctdb_recovery_lock of Pacemaker's CTDB resource to ${wanted}`;
   return lock === ''
     ? `add to section [cluster], on every node: ${option} = ${wanted}`

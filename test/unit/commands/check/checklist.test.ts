@@ -12,6 +12,7 @@ import { FILES } from '../../../../src/setup/layout.ts';
 import { Authority } from '../../../support/certificates.ts';
 import { healthyFacts, HELPER, LOCK_STRING, setLockString } from '../../../support/facts.ts';
 import { GUIDE_IDS } from '../../../support/failure-guide.ts';
+import { PAGES } from '../../../support/page-blocks.ts';
 import { temporaryDirectory } from '../../../support/processes.ts';
 
 const DENIED = new EtcdError('permission', 'etcd1:2379', 'permission denied');
@@ -59,6 +60,7 @@ const HOLDER = 'view.contenders.0';
 const stopped = (isWanted, untriedForMs, changes) =>
   set({ 'ctdb.daemon': { state: 'stopped' }, 'ctdb.service': { isWanted, untriedForMs }, ...changes });
 const FREE = { 'view.contenders': [] };
+const PACEMAKER = { 'ctdb.conf.text': '# CTDB-RA: Auto-generated\n' };
 const PYTHON_HOLDS = { ...FREE, pythonLock: failure('warn-python') };
 const withNode = (flags, changes) =>
   set({ 'config.fence': true, 'ctdb.roles': [{ pnn: 2, address: '192.0.2.3', ...flags }], ...changes });
@@ -145,8 +147,8 @@ const ROWS = [
   ['warning members-one', set({ 'config.useOtherMembers': false })],
 
   ['note alarms-unseen', set({ alarms: DENIED })],
-  ['problem alarms-raised', set({ alarms: [{ memberId: '1', alarm: 'NOSPACE' }] }), /compact 7 .*--cluster/],
-  ['problem alarms-raised', set({ alarms: [{ memberId: '0', alarm: 'CORRUPT' }] }), /hashkv/],
+  ['problem alarms-raised', set({ alarms: [{ memberId: '1', alarm: 'NOSPACE' }] }), /is full/],
+  ['problem alarms-raised', set({ alarms: [{ memberId: '0', alarm: 'CORRUPT' }] }), /is corrupt/],
   [
     'warning database-large',
     set({ 'probes.0.status.dbSizeBytes': 2 ** 30, 'probes.1.status.dbQuotaBytes': 1.2 * 2 ** 20 }),
@@ -261,6 +263,16 @@ const ROWS = [
   ['ok holder-none, problem ctdb-dead', stopped(true, 3_700_000, FREE), /ctdb getreclock/],
   ['ok holder-none, warning ctdb-dead', stopped(false, Infinity, FREE)],
   ['warning ctdb-dead', stopped(true, Infinity)],
+  [
+    'ok holder-none, problem ctdb-dead',
+    stopped(false, 0, { ...FREE, ...PACEMAKER }),
+    /^(?!.*systemctl).*crm_mon.*crm_resource --cleanup/,
+  ],
+  ['warning ctdb-dead', stopped(false, 0, PACEMAKER), /crm_mon/],
+  [
+    'ok holder-none, warning ctdb-other, note ctdb-stopped',
+    lock('/lock', { 'ctdb.daemon': { state: 'stopped' }, ...FREE, ...PACEMAKER }),
+  ],
   ['warning python-lock, warning ctdb-dead', stopped(true, Infinity, PYTHON_HOLDS)],
   ['warning ctdb-unknown', set({ 'ctdb.daemon': { state: 'unknown', reason: 'a typo' } }), /a typo/],
   ['warning ctdb-unknown', set({ 'ctdb.areTunablesUnknown': true })],
@@ -271,7 +283,12 @@ const ROWS = [
     'note ctdb-none, warning ctdb-restart',
     lock('', { 'ctdb.conf.unread': { why: 'absent' }, 'ctdb.daemon.lock': LOCK_STRING }),
   ],
-  ['', withNode({ isUnhealthy: true })],
+  ['', set({ 'ctdb.roles': [{ isUnhealthy: true }, { isDisabled: true }, {}] })],
+  [
+    'warning ctdb-node-down',
+    set({ 'ctdb.roles': [{ isUnhealthy: true }, { isDisabled: true }] }),
+    /scriptstatus/,
+  ],
   ['warning ctdb-node-down', withNode({ isDisconnected: true }), /node 2 .* outage of etcd/],
   ['warning ctdb-node-down', withNode({ isDisconnected: true }, { 'config.fence': false }), /disconnected;/],
   ['warning ctdb-node-down', withNode({ isBanned: true }), /banned;/],
@@ -376,6 +393,13 @@ test('a TLS file that cannot be used is one problem, however many endpoints fail
   const found = runChecks(facts).filter(({ id }) => ['tls-pair', 'net-refused'].includes(id));
   assert.deepEqual(found.map(label), ['problem tls-pair', 'problem net-refused']);
 });
+
+for (const alarm of ['NOSPACE', 'CORRUPT'])
+  test(`the remedy for ${alarm} is a section that the manual has`, () => {
+    const [{ remedy }] = runChecks({ alarms: [{ memberId: '1', alarm }] });
+    const [, title, page] = /"(.+)" in \S+\/docs\/(\S+)/.exec(remedy);
+    assert.ok(PAGES.get(page).includes(`## ${title}\n`), remedy);
+  });
 
 test('nothing is said about facts that are missing', () =>
   assert.deepEqual(runChecks({ hostName: 'fs1', wallNowMs: 0 }), []));
