@@ -44,7 +44,7 @@ async function proveOpenFile({ clientMachine, publicAddresses: [address] }) {
   const proof = pageBlock('sh proof-open-file')
     .replaceAll('192.0.2.', address.replace(/\d+$/, ''))
     .replaceAll('/files', '/data');
-  const script = `cd /tmp; echo hello > hello.txt; echo secret | { ${proof} } 2>&1`;
+  const script = `echo secret | { ${proof} } 2>&1`;
   const { stdout } = await clientMachine.run('bash', ['-c', script], 120_000);
   assert.match(stdout, /putting file hello\.txt/);
   return stdout.match(/NT_STATUS_\w+/g) ?? [];

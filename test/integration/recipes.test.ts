@@ -1,76 +1,136 @@
-// The recipes for TLS and logins of docs/existing-etcd.md, run as they stand there.
+// The recipes of docs/existing-etcd.md, run as they stand there.
 import assert from 'node:assert/strict';
-import { chmod, copyFile, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { test } from 'node:test';
+import { sampleConfig } from '../../packaging/release/sample-config.ts';
 import { runAdmin } from '../support/admin-command.ts';
-import { EtcdCluster, etcdProgram } from '../support/etcd-cluster.ts';
+import { ETCD_RELEASES, EtcdCluster, etcdProgram } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
-import { CERTIFY, MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
+import { CERTIFY, enableAuthentication, MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
+import { HelperBase } from '../support/helper-base.ts';
+import { renewedOnce, ROOT } from '../support/live-cluster.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 
-let directory;
-const clusters = [];
+const USERS = pageBlock('sh users');
+const EXPORTS = USERS.match(/^export .*/gm).join('\n');
+const AS_ROOT = `export ETCDCTL_USER=${ROOT.user}`;
 
-/** Puts the addresses of the test in the place of the examples. */
-function here(text, cluster) {
-  const endpoint = (index) => cluster?.member(index).endpoint ?? '';
-  return text
-    .replaceAll('IP:192.0.2.1$i', 'IP:127.0.0.1')
-    .replaceAll(/https:\/\/etcd([123])\.example\.com:2379/g, (_, i) => `https://${endpoint(Number(i) - 1)}`)
-    .replaceAll(/(?<=[ ,])etcd([123])\.example\.com(?=[,\n])/g, (_, i) => endpoint(Number(i) - 1))
-    .replaceAll('/etc/ctdb/', `${directory}/`);
+/** An etcd with TLS, and a directory that is both the administrator's and /etc/ctdb. */
+async function makeSite(release, clientCertAuth = false) {
+  const directory = await temporaryDirectory('recipes');
+  const at = (name) => join(directory, name);
+  const env = { ...process.env, PATH: `${dirname(etcdProgram(release, 'etcdctl'))}:${process.env['PATH']}` };
+  // Without -e, as in a terminal.
+  const bash = (script) => runChecked('bash', ['-c', script], { cwd: directory, env });
+  await bash(`set -e\n${MAKE_CERTIFICATES.replaceAll('IP:192.0.2.1$i', 'IP:127.0.0.1')}`);
+  await copyFile(at('ca.pem'), at('etcd-ca.pem'));
+  await writeFile(at('root-password'), `${ROOT.user.split(':')[1]}\n`);
+  const tls = {
+    caFile: at('ca.pem'),
+    certFile: at('etcd1.pem'),
+    keyFile: at('etcd1-key.pem'),
+    clientCertAuth,
+  };
+  const etcd = await EtcdCluster.start({ release, members: 3, tls });
+  /** Puts the addresses of the test in the place of the examples. */
+  const here = (text) =>
+    text
+      .replaceAll(/etcd([123])\.example\.com(:2379)?/g, (_, i) => etcd.member(i - 1).endpoint)
+      .replaceAll('/etc/ctdb/', `${directory}/`);
+  const node = new HelperBase(directory, []);
+  return {
+    ...{ etcd, node, at },
+    shell: (...lines) => bash(here([EXPORTS, ...lines].join('\n'))),
+    configure: (text) =>
+      writeFile(at('etcd'), `${here(text)}\naccept_warnings = version-bug, ${SLOWNESS_IDS.join()}\n`),
+    async assertWell() {
+      const { status, stdout, stderr } = await runAdmin(['check', '-c', at('etcd')]);
+      assert.deepEqual([status, stderr], [0, ''], stdout);
+      assert.match(stdout, /^ok +permission /m);
+    },
+    async [Symbol.asyncDispose]() {
+      await node[Symbol.asyncDispose]();
+      await etcd.stop();
+    },
+  };
 }
 
-function shell(script) {
-  const path = `${dirname(etcdProgram(LATEST_RELEASE, 'etcdctl'))}:${process.env['PATH'] ?? ''}`;
-  return runChecked('bash', ['-euo', 'pipefail', '-c', script], {
-    cwd: directory,
-    env: { ...process.env, PATH: path },
-  });
-}
+for (const release of ETCD_RELEASES)
+  for (const hasAuthentication of [false, true])
+    test(`etcd ${release} ${hasAuthentication ? 'with' : 'without'} authentication gets a user and a role while it is in use`, async () => {
+      await using site = await makeSite(release);
+      const { etcd, node, at, shell, configure } = site;
+      const [owner, other] = hasAuthentication ? [AS_ROOT, ROOT] : ['', {}];
+      if (hasAuthentication) await shell(enableAuthentication());
+      const login = hasAuthentication ? 'username = root\npassword_file = /etc/ctdb/root-password' : '';
+      await configure(pageBlock('ini password').replace(/^username.*\npassword_file.*/m, login));
+      let holder = await node.hold();
+      const assertBothWork = async (client = other) => {
+        await etcd.etcdctl(['put', '/other', 'x'], client);
+        // The first renewal may have begun before the step.
+        for (let count = 0; count < 2; count += 1) await renewedOnce(etcd, holder);
+      };
 
-async function checkWith(config, cluster) {
-  const file = join(directory, 'etcd');
-  await writeFile(file, `${here(config, cluster)}\naccept_warnings = version-bug, ${SLOWNESS_IDS.join()}\n`);
-  const { status, stdout, stderr } = await runAdmin(['check', '-c', file]);
-  assert.equal(stderr, '');
-  assert.equal(status, 0, stdout);
-  assert.match(stdout, /^ok +permission /m);
-}
+      await shell(owner, USERS);
+      const password = await readFile(at('ctdb-password'), 'utf8');
+      assert.equal((await stat(at('ctdb-password'))).mode & 0o777, 0o600);
+      await shell(owner, USERS);
+      await assertBothWork();
 
-before(async () => (directory = await temporaryDirectory('recipes')));
-after(async () => await Promise.all(clusters.map((cluster) => cluster.stop())));
+      await copyFile(at('ctdb-password'), at('etcd-password'));
+      await configure(pageBlock('ini password'));
+      // What a handover does. test/package/pages.test.ts has the command, under CTDB.
+      await holder.release();
+      assert.equal((await holder.exited()).status, 0);
+      holder = await node.hold();
+      await assertBothWork();
 
-test('the recipes make an etcd with TLS and logins on which check finds nothing', async () => {
-  const [users, look] = [pageBlock('sh users'), pageBlock('sh look')];
-  await shell(here(MAKE_CERTIFICATES));
-  await copyFile(join(directory, 'ca.pem'), join(directory, 'etcd-ca.pem'));
-  const [caFile, certFile, keyFile] = ['ca.pem', 'etcd1.pem', 'etcd1-key.pem'].map((name) =>
-    join(directory, name),
-  );
-  const tls = { caFile: caFile ?? '', certFile: certFile ?? '', keyFile: keyFile ?? '' };
-  const cluster = await EtcdCluster.start({ release: LATEST_RELEASE, members: 3, tls });
-  clusters.push(cluster);
+      if (!hasAuthentication) await shell(enableAuthentication());
+      await assert.rejects(etcd.etcdctl(['put', '/other', 'x']), /user name is empty/);
 
-  await shell(here(`${users}\n${look}`, cluster));
-  await copyFile(join(directory, 'ctdb-password'), join(directory, 'etcd-password'));
-  await chmod(join(directory, 'etcd-password'), 0o600);
-  await checkWith(pageBlock('ini password'), cluster);
+      await shell(AS_ROOT, USERS);
+      assert.equal(await readFile(at('ctdb-password'), 'utf8'), password);
+      // In another directory, a new file would pass for the password.
+      const elsewhere = 'mkdir -p elsewhere; cp ca.pem elsewhere; cd elsewhere; echo other > root-password';
+      await shell(elsewhere, AS_ROOT, USERS);
+      await assert.rejects(shell(elsewhere, USERS), /user name is empty/);
+      await assert.rejects(stat(at('elsewhere/ctdb-password')), { code: 'ENOENT' });
+      await assert.rejects(shell(elsewhere, AS_ROOT, enableAuthentication()), /already exists/);
+      await assertBothWork(ROOT);
+      await site.assertWell();
+    });
 
-  await shell(`${CERTIFY}\ncertify ctdb extendedKeyUsage=clientAuth`);
-  await copyFile(join(directory, 'ctdb.pem'), join(directory, 'etcd-client.pem'));
-  await copyFile(join(directory, 'ctdb-key.pem'), join(directory, 'etcd-client-key.pem'));
-  await chmod(join(directory, 'etcd-client-key.pem'), 0o600);
-  const strict = await EtcdCluster.start({
-    release: LATEST_RELEASE,
-    members: 3,
-    tls: { ...tls, clientCertAuth: true },
-  });
-  clusters.push(strict);
-  const asClient = `export ETCDCTL_CERT=ctdb.pem ETCDCTL_KEY=ctdb-key.pem\n`;
-  await shell(here(`${asClient}${users}`, strict));
-  await checkWith(pageBlock('ini certificate'), strict);
+test('with a client certificate in place of the password, check finds nothing', async () => {
+  await using site = await makeSite(LATEST_RELEASE, true);
+  const { at, shell } = site;
+  await shell(CERTIFY, 'certify ctdb extendedKeyUsage=clientAuth');
+  await copyFile(at('ctdb.pem'), at('etcd-client.pem'));
+  await copyFile(at('ctdb-key.pem'), at('etcd-client-key.pem'));
+  await chmod(at('etcd-client-key.pem'), 0o600);
+  await shell('export ETCDCTL_CERT=ctdb.pem ETCDCTL_KEY=ctdb-key.pem', USERS, enableAuthentication());
+  await site.configure(pageBlock('ini certificate'));
+  await site.assertWell();
 });
+
+for (const [what, text, getsExample] of [
+  ["the package's file", sampleConfig(), true],
+  ['a comment without a line end', '; hosts = a', true],
+  ['settings', '# ours\n  hosts = a\n', false],
+  ['a setting after a byte order mark', '\ufeffhosts = a\r\n', false],
+])
+  test(`the quick start keeps ${what}, and adds ${getsExample ? 'its settings once' : 'nothing'}`, async () => {
+    const file = join(await temporaryDirectory('quick-start'), 'etcd');
+    await writeFile(file, text, { mode: 0o600 });
+    const block = pageBlock('sh install')
+      .replaceAll(/^(dpkg|ctdb_etcd_lock) .*/gm, '')
+      .replaceAll('/etc/ctdb/etcd', file);
+    await runChecked('bash', ['-ec', block + block]);
+    const now = await readFile(file, 'utf8');
+    assert.deepEqual(
+      [now.startsWith(text), now.split('\nhosts = etcd1').length - 1, (await stat(file)).mode & 0o777],
+      [true, Number(getsExample), 0o600],
+    );
+  });

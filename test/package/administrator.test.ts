@@ -5,7 +5,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { GUIDE_IDS } from '../support/failure-guide.ts';
-import { MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
+import { enableAuthentication, MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { waitFor } from '../support/wait.ts';
 import { built, DEB } from './built.ts';
@@ -40,7 +40,7 @@ void describe('a new administrator', () => {
     await site.admin(MAKE_CERTIFICATES);
     await site.startMembers();
     await site.admin(pageBlock('sh users'));
-    writeFileSync(join(site.directory, 'auth-is-on'), '');
+    await site.admin(`echo secret > root-password; ${enableAuthentication()}; touch auth-is-on`);
   });
 
   test('installs the package by the quick start, and check finds nothing', async () => {

@@ -5,6 +5,8 @@ import assert from 'node:assert/strict';
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { enableAuthentication } from '../support/existing-etcd.ts';
 import { pageBlock } from '../support/page-blocks.ts';
 import { runChecked } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
@@ -15,7 +17,7 @@ import { Site } from './site.ts';
 const NODES = 3;
 const LOCK_FILE = '/shared/lock';
 /** A machine with other things to do can be slow now and then, which is not what is looked for here. */
-const BUSY = ['connect-slow', 'renewal-slow', 'net-silent', 'members-few'];
+const BUSY = ['connect-slow', 'renewal-slow', 'login-slow', 'net-silent', 'members-few'];
 
 let site;
 let nodes;
@@ -186,10 +188,10 @@ void describe('the pages about etcd and migration', () => {
       await assertChecked(['members-missing', 'members-missing', 'ctdb-identity']);
     });
     await assertHeldByLeader();
-    const remove = 'ETCDCTL_API=2 etcdctl rm --recursive /_locks/_ctdb';
+    const remove = 'ETCDCTL_API=2 etcdctl rm --recursive /_locks/_ctdb/FILES';
     assert.match(await inV2(), /^\/_locks\/_ctdb\/FILES$/m);
     await site.admin(remove);
-    assert.match(await inV2(), /Key not found/);
+    assert.equal(await inV2(), '');
     await everywhere(
       "echo 'hosts = etcd1.example.com, etcd2.example.com, etcd3.example.com' > /etc/ctdb/etcd",
     );
@@ -263,6 +265,27 @@ void describe('the pages about etcd and migration', () => {
     assert.equal(await site.admin('etcdctl alarm list'), '');
     await assertChecked([]);
     assert.equal(await assertHeldByLeader(), revision);
+  });
+
+  test('authentication is turned on while CTDB runs, and only the handover moves the lock', async () => {
+    const first = await assertHeldByLeader();
+    // This etcd has no TLS.
+    await site.admin(pageBlock('sh users').replaceAll(/^export .*/gm, ''));
+    for (const node of nodes) site.copy('ctdb-password', node, '/etc/ctdb/etcd-password', 0o600);
+    await everywhere(
+      `grep -E '^(username|password_file)' >> /etc/ctdb/etcd <<< '${pageBlock('ini password')}'`,
+    );
+    assert.equal(await assertHeldByLeader(), first);
+    await onAll('onnode 0 ctdb_etcd_lock handover');
+    await site.allOk(nodes);
+    const second = await assertHeldByLeader();
+    for (const node of nodes) assert.deepEqual(new Set(await checked(node)), new Set(['login-off']));
+
+    await site.admin(`echo secret > root-password; ${enableAuthentication()}; touch auth-is-on`);
+    // A holder without the password would be gone after lock_ttl.
+    await delay(10_000);
+    await assertChecked([]);
+    assert.equal(await assertHeldByLeader(), second);
   });
 
   test('the log of CTDB says that the lock was never lost', () => {

@@ -1,4 +1,5 @@
 // An etcd that a site runs without `init` and `join`, with the names of the examples in docs/.
+import { pageBlock } from './page-blocks.ts';
 
 /** A shell function that issues a certificate. */
 export const CERTIFY = String.raw`certify() { # NAME EXTENSIONS
@@ -41,3 +42,7 @@ ETCD_PEER_KEY_FILE=/etc/etcd/etcd1-key.pem
 ETCD_PEER_TRUSTED_CA_FILE=/etc/etcd/ca.pem
 ETCD_PEER_CLIENT_CERT_AUTH=true
 `;
+
+/** The page's last step, with root's new password from the file `root-password` typed twice. */
+export const enableAuthentication = () =>
+  `cat root-password root-password | {\n${pageBlock('sh auth-enable')}}`;
