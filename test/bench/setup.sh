@@ -26,7 +26,7 @@ rm "$root.new/.complete"
 
 state=$cache/bench/apt
 mkdir -p "$state/lists/partial" "$state/archives/partial"
-printf 'deb [signed-by=%s] %s bookworm main\n' /usr/share/keyrings/debian-archive-keyring.gpg "$(debian_mirror)" >"$state/sources.list"
+printf 'deb [signed-by=%s] %s bookworm main\n' /usr/share/keyrings/debian-archive-keyring.gpg "$(debian_mirror bookworm)" >"$state/sources.list"
 in_root=(-o Dir::State::status="$root.new/var/lib/dpkg/status")
 private_apt "$state" apt-get "${in_root[@]}" update >"$cache/bench/apt.log"
 # Names only; where there is a choice, the first.

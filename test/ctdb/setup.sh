@@ -59,9 +59,7 @@ make_storage_root() {
   say "making a root with $1 in ${root#"$checkout"/}"
   rm -rf "$root.new" "${root:?}"
   cp -a "$cache/ctdb/bookworm" "$root.new"
-  new_apt_state "$state"
-  printf 'deb [signed-by=%s] %s bookworm main\n' /usr/share/keyrings/debian-archive-keyring.gpg "$(debian_mirror)" >"$state/sources.list"
-  quietly private_apt "$state" apt-get -o APT::Update::Error-Mode=any update
+  fetch_release_lists "$state" bookworm
   quietly private_apt "$state" apt-get -o Dir::State::status="$root.new/var/lib/dpkg/status" install --download-only --yes \
     --no-install-recommends "${@:2}" samba-vfs-modules
   # Unlike `dpkg -x`, this keeps the links from /lib and /bin into /usr.

@@ -95,6 +95,17 @@ void describe(
       assert.match((await run(steps, { processors: 4 }))[0], /^(passed,?){6}$/);
     });
 
+    test('hands the mirror of a release of Debian to set-ups and steps', async (t) => {
+      const { run } = await makeCheckout();
+      process.env['DEBIAN_MIRROR_BO'] = 'file:///mirror';
+      t.after(() => delete process.env['DEBIAN_MIRROR_BO']);
+      const command = 'test "$DEBIAN_MIRROR_BO" = file:///mirror';
+      assert.equal(
+        (await run([step('a', command, { needs: ['x'] })], { setups: { x: command } }))[0],
+        'passed',
+      );
+    });
+
     test('runs the steps of each lane, with the set-ups that they need, and no variable that narrows a suite', async () => {
       const { run } = await makeCheckout();
       const lanes = ['alone', 'computing', 'faults', 'clusters', 'installing'];

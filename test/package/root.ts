@@ -9,7 +9,7 @@ import { run } from '../support/processes.ts';
 export const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
 /** The releases with ctdb that are tried. */
 export const RELEASES = ['bookworm', 'trixie', 'forky'];
-/** And those without: bullseye is the oldest that Debian's mirrors still have, with glibc 2.31 and GCC 10. */
+/** And those without: bullseye is the oldest that we support, with glibc 2.31 and GCC 10. */
 export const CLEAN_RELEASES = ['bullseye', ...RELEASES];
 
 export const HELPER = '/usr/libexec/ctdb/ctdb_etcd_lock';

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes a checkout ready for the tests of the packages: tools, the packages themselves, root file systems of three releases
 # of Debian with nothing in them and with ctdb in them (test/ctdb/setup.sh), the package ctdb of each, and one more root with
-# nothing in it, of the oldest release that Debian's mirrors still have.
+# nothing in it, of the oldest release that we support.
 # Does only what is missing. Needs root.
 #
 # Usage: test/package/setup.sh [--no-build]
@@ -33,20 +33,16 @@ make_clean_root() { bootstrap_root "$cache/package/$1" "$1" '' "$(keyring_of "$1
 
 # Fetches the package ctdb that is in the root with ctdb, as .cache/package/CODENAME-ctdb.deb.
 fetch_ctdb() {
-  local codename=$1 deb=$cache/package/$1-ctdb.deb state=$cache/package/apt-$1 keyring
+  local codename=$1 deb=$cache/package/$1-ctdb.deb state=$cache/package/apt-$1
   if [ -e "$deb" ]; then return; fi
   say "fetching the ctdb of $codename"
-  keyring=$(keyring_of "$codename")
-  mkdir -p "$state/lists/partial" "$state/archives/partial" "$state/debs"
-  printf 'deb [signed-by=%s] %s %s main\n' "$keyring" "$mirror" "$codename" >"$state/sources.list"
-  private_apt "$state" apt-get update
+  fetch_release_lists "$state" "$codename" "$(keyring_of "$codename")"
   (cd "$state/debs" && private_apt "$state" apt-get download ctdb)
   mv "$state"/debs/ctdb_*.deb "$deb"
   rm -rf "$state"
 }
 
 mkdir -p "$cache/package"
-mirror=$(debian_mirror)
 make_clean_root "$oldest"
 for release in "${releases[@]}"; do
   make_clean_root "$release"

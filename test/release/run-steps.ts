@@ -6,7 +6,8 @@ import { availableParallelism } from 'node:os';
 import { join, relative } from 'node:path';
 
 // Many variables make a suite run less, or with another binary. So only these get through, for finding programs and packages.
-const INHERITED = /^(PATH|HOME|LANG|TMPDIR|\w+_proxy|npm_config_\w+|NODE_EXTRA_CA_CERTS|SSL_CERT_\w+)$/i;
+const INHERITED =
+  /^(PATH|HOME|LANG|TMPDIR|\w+_proxy|DEBIAN_MIRROR_\w+|npm_config_\w+|NODE_EXTRA_CA_CERTS|SSL_CERT_\w+)$/i;
 
 // How node:test reports a skipped test or suite, a test that is still to do, and a file without tests.
 const NOT_RUN = /^ *﹣ .*|^ℹ (todo [1-9]\d*|tests 0)$/m;

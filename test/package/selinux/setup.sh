@@ -14,16 +14,13 @@ exec 6>"$cache/selinux.lock"
 flock 6
 . test/setup/apt.sh
 install_debian_packages checkpolicy cpio e2fsprogs openssl rpm semodule-utils util-linux
-mirror=$(debian_mirror)
 mkdir -p "$cache/selinux"
 
 if [ ! -e "$cache/selinux/linux.uml" ]; then
   say 'fetching User-Mode Linux'
   state=$cache/selinux/apt
   keyring=$(find "$cache/ctdb/forky/usr/share/keyrings" -name 'debian-archive-keyring.*' | sort | head -n 1)
-  mkdir -p "$state/lists/partial" "$state/archives/partial" "$state/debs"
-  printf 'deb [signed-by=%s] %s forky main\n' "$keyring" "$mirror" >"$state/sources.list"
-  private_apt "$state" apt-get update
+  fetch_release_lists "$state" forky "$keyring"
   (cd "$state/debs" && private_apt "$state" apt-get download user-mode-linux)
   dpkg -x "$state"/debs/user-mode-linux_*.deb "$state/root"
   mv "$state/root/usr/bin/linux.uml" "$cache/selinux/linux.uml"
