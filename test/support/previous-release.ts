@@ -82,6 +82,7 @@ export const RELEASES = [
   RELEASE_1_7,
   RELEASE_1_8,
   new Release('1.9.0', 'db6111ff69de1eb114694ac3004615fc26f94487'),
+  new Release('1.9.1', '8cad50dbbf68dcb92ddb18079d2b718c90b4d7b5'),
 ];
 
 /** The latest of them. */
