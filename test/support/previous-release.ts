@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { NODE_MAJOR } from '../../packaging/build/runtime.mjs';
 import { runChecked, temporaryDirectory } from './processes.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../../', import.meta.url));
@@ -34,6 +35,10 @@ class Release {
     const tree = await temporaryDirectory('build', CACHE);
     const unpack = 'git archive "$0" | tar -x -C "$1"';
     await runChecked('bash', ['-o', 'pipefail', '-c', unpack, this.commit, tree], { cwd: CHECKOUT });
+    // From 1.2.0 on, the script refuses any other major release of Node.js than its own.
+    const runtime = join(tree, 'packaging/build/runtime.mjs');
+    if (existsSync(runtime))
+      await runChecked('sed', ['-Ei', `s/(NODE_MAJOR = )[0-9]+/\\1${NODE_MAJOR}/`, runtime]);
     symlinkSync('../../../node_modules', join(tree, 'node_modules'));
     await runChecked(process.execPath, ['build.mjs'], {
       cwd: tree,
