@@ -117,13 +117,15 @@ void describe('on a cluster of three nodes', () => {
     assert.deepEqual(await complaints(leader), []);
   });
 
-  void it('disabled nodes are a warning when no other is left', async () => {
+  void it('disabled nodes are a warning when no other is left', async (t) => {
+    t.after(async () => {
+      for (const one of bed.ctdb.nodes) await one.ctdb('enable');
+      await bed.ctdb.allOk();
+    });
     for (const one of bed.ctdb.others(node)) await one.ctdb('disable');
     assert.deepEqual(await complaints(node), []);
     await node.ctdb('disable');
     assert.deepEqual(await complaints(node), ['warning ctdb-node-down']);
-    for (const one of bed.ctdb.nodes) await one.ctdb('enable');
-    await bed.ctdb.allOk();
   });
 
   void it('a node that is down is a warning', async () => {

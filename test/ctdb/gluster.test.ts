@@ -46,7 +46,7 @@ async function proveOpenFile({ clientMachine, publicAddresses: [address] }) {
     .replaceAll('/files', '/data');
   const script = `echo secret | { ${proof} } 2>&1`;
   const { stdout } = await clientMachine.run('bash', ['-c', script], 120_000);
-  assert.match(stdout, /putting file hello\.txt/);
+  assert.match(stdout, /putting file .*lock-proof/);
   return stdout.match(/NT_STATUS_\w+/g) ?? [];
 }
 

@@ -16,7 +16,8 @@ import { SLOWNESS_IDS } from '../support/real-time.ts';
 
 const USERS = pageBlock('sh users');
 const EXPORTS = USERS.match(/^export .*/gm).join('\n');
-const AS_ROOT = `export ETCDCTL_USER=${ROOT.user}`;
+const ROOT_PASSWORD = ROOT.user.split(':')[1];
+const AS_ROOT = `export ETCDCTL_USER=root ETCDCTL_PASSWORD=${ROOT_PASSWORD}`;
 
 /** An etcd with TLS, and a directory that is both the administrator's and /etc/ctdb. */
 async function makeSite(release, clientCertAuth = false) {
@@ -27,7 +28,7 @@ async function makeSite(release, clientCertAuth = false) {
   const bash = (script) => runChecked('bash', ['-c', script], { cwd: directory, env });
   await bash(`set -e\n${MAKE_CERTIFICATES.replaceAll('IP:192.0.2.1$i', 'IP:127.0.0.1')}`);
   await copyFile(at('ca.pem'), at('etcd-ca.pem'));
-  await writeFile(at('root-password'), `${ROOT.user.split(':')[1]}\n`);
+  await writeFile(at('root-password'), `${ROOT_PASSWORD}\n`);
   const tls = {
     caFile: at('ca.pem'),
     certFile: at('etcd1.pem'),
@@ -74,7 +75,9 @@ for (const release of ETCD_RELEASES)
         for (let count = 0; count < 2; count += 1) await renewedOnce(etcd, holder);
       };
 
-      await shell(owner, USERS);
+      // etcdctl would take only the first word.
+      await assert.rejects(shell('echo two words > ctdb-password', owner, USERS));
+      await shell('rm ctdb-password', owner, USERS);
       const password = await readFile(at('ctdb-password'), 'utf8');
       assert.equal((await stat(at('ctdb-password'))).mode & 0o777, 0o600);
       await shell(owner, USERS);
@@ -101,6 +104,9 @@ for (const release of ETCD_RELEASES)
       await assert.rejects(shell(elsewhere, AS_ROOT, enableAuthentication()), /already exists/);
       await assertBothWork(ROOT);
       await site.assertWell();
+
+      await shell('ETCDCTL_USER=root etcdctl auth disable < root-password');
+      await assertBothWork({});
     });
 
 test('with a client certificate in place of the password, check finds nothing', async () => {
