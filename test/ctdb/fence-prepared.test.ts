@@ -1,6 +1,6 @@
 // The fault that takes a node also takes what a new connection to etcd needs. The healthy nodes have to serve on.
 import assert from 'node:assert/strict';
-import { appendFile, copyFile } from 'node:fs/promises';
+import { appendFile, copyFile, cp, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { RENEW_MS } from '../../src/fence/timing.ts';
@@ -117,23 +117,58 @@ siteStage('with the bare lock string, nobody stops', { lockArguments: '' }, (sce
   );
 });
 
-siteStage('with fence = no', {}, (scene) => {
-  scene('a node that is cut off while its files hang stops only when that is taken back', (trial, play) => {
+const HUNG = /did not answer.*\[fence-failed]$/;
+const configOf = ({ plan }) => join(plan.directory, 'etc/etcd');
+const setFence = (node, value) => appendFile(configOf(node), `fence = ${value}\n`);
+
+/** Before they hang, the files fail for a moment. A fence that saw that would end `fence = no`. */
+async function hangAtOnce(trial, node, keys) {
+  const [{ pid }] = node.fences();
+  sendSignal(pid, 'SIGSTOP');
+  await hangFiles(trial, [node], keys).finally(() => sendSignal(pid, 'SIGCONT'));
+}
+
+/** Resolves when the node's fence has read its settings since this call. It then asks DNS. */
+async function untilPrepared({ nameServers }, { pnn }) {
+  const dns = nameServers[pnn];
+  await delay(RENEW_MS); // for the questions of a round that is under way
+  dns.asked = [];
+  await waitFor('the fence has prepared again', () => dns.asked.includes(NAMES[0]), PATIENCE);
+}
+
+siteStage('fence = no', {}, (scene, site) => {
+  scene('outlasts a hang of the password, and ends in it when the file says yes', async (trial, play) => {
     const { other } = trial;
-    const set = (value) => appendFile(join(other.plan.directory, 'etc/etcd'), `fence = ${value}\n`);
-    const { lost, fault: cut } = followerIsCutOff(trial, 'nodes', 'etcd');
+    await setFence(other, 'no');
+    await untilPrepared(site, other);
+    await hangAtOnce(trial, other, ['password_file']);
     const lasts = async () => {
-      await trial.awaitLine(GIVEN_UP, [other]);
-      await hangFiles(trial, [other], FILE_KEYS);
-      await trial.awaitLine(/\[fence-failed]$/, [other]);
+      for (const line of [GIVEN_UP, HUNG]) await trial.awaitLine(line, [other]);
       // In this time the fence asks for the setting three times.
       await delay(3 * RENEW_MS);
       assert.deepEqual(trial.judge.lines(FENCED), []);
-      await set('yes');
+      await setFence(other, 'yes');
       await trial.awaitLine(FENCED, [other]);
     };
     const unfenced = ['granted twice', 'records lost', ...tolerated];
-    return play({ lost, fault: () => set('no').then(cut), lasts, tolerated: unfenced });
+    await play({ ...followerIsCutOff(trial, 'nodes', 'etcd'), lasts, tolerated: unfenced });
+  });
+});
+
+siteStage('fence = no', {}, (scene, site) => {
+  scene('ends when a local file replaces one that hangs for good', async (trial, play) => {
+    const { other, ctdb } = trial;
+    const file = configOf(other);
+    await copyFile(file, `${file}.local`);
+    await setFence(other, 'no');
+    await cp(file, join(ctdb.shared, 'config/file'));
+    await runChecked('ln', ['-sf', '/shared/config/file', file]);
+    await untilPrepared(site, other);
+    await hangAtOnce(trial, other, ['config']);
+    await trial.awaitLine(HUNG, [other]);
+    await rename(`${file}.local`, file);
+    await untilPrepared(site, other);
+    await play({ ...followerIsCutOff(trial, 'nodes', 'etcd'), tolerated });
   });
 });
 
