@@ -11,6 +11,7 @@ import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { metricsOf, sumOf } from '../support/etcd-metrics.ts';
 import { ADDED_RELEASES, DEFAULT_RELEASE, etcdVersion } from '../support/etcd-programs.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
 import { Bed } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
@@ -180,6 +181,32 @@ for (const release of CTDB_RELEASES) {
     );
   });
 }
+
+void it('the warning that all nodes are unhealthy does not keep them so', async () => {
+  const settings = { accept_warnings: ['version-bug', 'ctdb-identity', ...SLOWNESS_IDS].join() };
+  await using bed = await Bed.make({ settings, tunables: { MonitorInterval: 2 } });
+  const { ctdb } = bed;
+  const [judge, fault] = [new Judge(ctdb), join(ctdb.shared, 'fault')];
+  writeFileSync(fault, '');
+  for (const node of ctdb.nodes) {
+    await install(node);
+    setOptions(node, { INTERVAL: 4, UNHEALTHY: 'warning' });
+    const script = '#!/bin/sh\n[ $1 != monitor ] || [ ! -e /shared/fault ]\n';
+    writeFileSync(join(node.plan.directory, 'etc/events/legacy/50.fault.script'), script, { mode: 0o755 });
+    await node.ctdb('event', 'script', 'enable', 'legacy', '46.etcdlock');
+  }
+  for (const node of ctdb.nodes) {
+    await judge.awaitLine(/^46\.etcdlock: .*\[ctdb-node-down]/, [node]);
+    // A result counts only when the next one confirms it.
+    const resultAtMs = () =>
+      statSync(join(node.plan.directory, 'lib/scripts/service/etcdlock/result'), { throwIfNoEntry: false })
+        ?.mtimeMs;
+    const toldAtMs = Date.now();
+    await waitFor('another check has ended', () => resultAtMs() > toldAtMs, { withinMs: 60_000 });
+  }
+  rmSync(fault);
+  await ctdb.allOk();
+});
 
 // With CTDB's own MonitorInterval of 15 s, and the script's own interval.
 void describe('with CTDB_ETCD_LOCK_UNHEALTHY=critical', () => {
