@@ -1,6 +1,5 @@
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, stat } from 'node:fs/promises';
-import type { RunCommand } from './command.ts';
 import { systemReason } from './errors.ts';
 
 /** A regular file that was read, and who may read it. */
@@ -49,18 +48,6 @@ export async function readFileInTime(path: string, largestBytes: number): Promis
   } finally {
     clearTimeout(timer);
   }
-}
-
-/**
- * A read can hang for good although its path works again, as after `umount -l`. A program tries the path, because a thread
- * cannot be ended. Unless that hangs too, the next read is a new one. Never rejects.
- */
-export async function dropStaleReads(run: RunCommand): Promise<void> {
-  const drops = [...running.keys()].map(async (path) => {
-    const outcome = await run('sh', ['-c', '[ -f "$0" ] && cat -- "$0" >/dev/null', path], LIMIT_MS);
-    if (outcome.kind === 'exited' && outcome.code <= 1) running.delete(path); // 1: it is gone, or unreadable
-  });
-  await Promise.all(drops);
 }
 
 async function read(path: string, largestBytes: number): Promise<FileContent> {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFile, copyFile, cp, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { LONGEST_HANG_MS } from '../../src/fence/settings.ts';
 import { RENEW_MS } from '../../src/fence/timing.ts';
 import { processState, runChecked, spawnTied } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
@@ -156,7 +157,7 @@ siteStage('fence = no', {}, (scene, site) => {
 });
 
 siteStage('fence = no', {}, (scene, site) => {
-  scene('ends when a local file replaces one that hangs for good', async (trial, play) => {
+  scene('ends when a read that hangs for good hides a new file', async (trial, play) => {
     const { other, ctdb } = trial;
     const file = configOf(other);
     await copyFile(file, `${file}.local`);
@@ -167,7 +168,7 @@ siteStage('fence = no', {}, (scene, site) => {
     await hangAtOnce(trial, other, ['config']);
     await trial.awaitLine(HUNG, [other]);
     await rename(`${file}.local`, file);
-    await untilPrepared(site, other);
+    await trial.judge.awaitLine(/without fence = no/, [other], LONGEST_HANG_MS + PATIENCE.withinMs);
     await play({ ...followerIsCutOff(trial, 'nodes', 'etcd'), tolerated });
   });
 });

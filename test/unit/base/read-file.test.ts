@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { dropStaleReads, readFileInTime } from '../../../src/base/read-file.ts';
+import { readFileInTime } from '../../../src/base/read-file.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const directory = await temporaryDirectory('read-file');
@@ -35,18 +35,3 @@ void describe('a file', () => {
     }
   });
 });
-
-for (const [outcome, isDropped] of [
-  [{ kind: 'exited', code: 0 }, true],
-  [{ kind: 'exited', code: 1 }, true],
-  [{ kind: 'exited', code: 2 }, false],
-  [{ kind: 'timeout' }, false],
-  [{ kind: 'missing' }, false],
-  [{ kind: 'failed' }, false],
-])
-  void it(`a read that is under way is ${isDropped ? 'dropped' : 'shared'} after a probe with ${JSON.stringify(outcome)}`, async () => {
-    const first = readFileInTime(import.meta.filename, 65_536);
-    await dropStaleReads(async () => outcome);
-    const contents = await Promise.all([first, readFileInTime(import.meta.filename, 65_536)]);
-    assert.equal(new Set(contents).size, isDropped ? 2 : 1);
-  });

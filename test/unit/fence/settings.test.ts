@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ConfigError } from '../../../src/base/errors.ts';
 import { ConfigFile } from '../../../src/config/file.ts';
 import { makeConfig } from '../../../src/config/loader.ts';
-import { Settings } from '../../../src/fence/settings.ts';
+import { LONGEST_HANG_MS, Settings } from '../../../src/fence/settings.ts';
 import { STEP_MS } from '../../../src/fence/timing.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
@@ -122,6 +122,25 @@ for (const [what, isEnabled, ...loads] of [
       await world.clock.advance(STEP_MS);
     }
     assert.deepEqual([await answer, world.settings.isOutdated(place)], [isEnabled, false]);
+  });
+
+for (const [what, parsed, ends] of [
+  ['the file', undefined, true],
+  ['only a certificate', { fence: false }, false],
+])
+  test(`fence = no ${ends ? 'ends' : 'counts'} when ${what} hangs for long, and each hang has the full time`, async () => {
+    const world = newSettings(fileWith({ fence: false }));
+    const { load, settings, clock } = world;
+    for (const hang of ['first', 'second']) {
+      world.load = load;
+      const answers = [await settings.isEnabled()];
+      world.load = failing('conf-hung', parsed);
+      for (const ms of [0, LONGEST_HANG_MS - 1, 1, LONGEST_HANG_MS]) {
+        await clock.advance(ms);
+        answers.push(await settings.isEnabled());
+      }
+      assert.deepEqual(answers, [false, false, false, ends, ends], hang);
+    }
   });
 
 test('a fence that has never read its file is enabled, and says that it has none', async () => {
