@@ -115,7 +115,7 @@ void describe('check --plugin, on three members', () => {
     const { stdout } = await runAdmin(['status', '--openmetrics'], bench.environment);
     await alarm('DEACTIVATE');
     assert.equal(said.status, 2);
-    assert.match(said.text, /alarm disarm \[alarms-raised\]/);
+    assert.match(said.text, /CORRUPT [^[]*\[alarms-raised\]/);
     assert.match(stdout, /^ctdb_etcd_lock_member_alarms\{.*\} 1$/m);
   });
 

@@ -160,7 +160,12 @@ export const BREAKAGES = [
       await admin('etcdctl auth disable');
       rmSync(join(site.directory, AUTH_IS_ON));
     },
-    steps: [{ id: 'login-off', mend: run }],
+    steps: [
+      {
+        id: 'login-off',
+        mend: (_, { admin }) => admin(pageBlock('sh auth-enable').replace(/.*user add root.*/, '')),
+      },
+    ],
     undo: ({ site }) => {
       writeFileSync(join(site.directory, AUTH_IS_ON), '');
     },
