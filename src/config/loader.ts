@@ -6,6 +6,7 @@ import type { Diagnostic } from '../base/diagnostic.ts';
 import { ConfigError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { type FileContent, FileError, readFileInTime } from '../base/read-file.ts';
+import { shellWord } from '../base/shell-word.ts';
 import type { Config, Endpoint } from './config.ts';
 import { endpointsOf } from './endpoints.ts';
 import { ConfigFile } from './file.ts';
@@ -200,7 +201,7 @@ async function checkNamedFiles(file: ConfigFile, source: FileContent | undefined
     file.warn(
       'warn-secret',
       `other users can read the secret in ${quote(path)}`,
-      `run chmod 600 ${quote(path)}`,
+      `run chmod 600 ${shellWord(path)}`,
     );
 }
 

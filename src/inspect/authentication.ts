@@ -15,7 +15,7 @@ export async function explainAuthentication(
   { login, tls }: Config,
   directory: string,
 ): Promise<Diagnostic | undefined> {
-  const grant = `grant read and write: etcdctl role grant-permission --prefix=true ROLE readwrite ${directory}`;
+  const grant = `grant read and write: etcdctl role grant-permission --prefix=true ROLE readwrite ${shellWord(directory)}`;
   const isDenied = kind === 'permission';
   if (login !== undefined) {
     const { username } = login;
@@ -23,7 +23,7 @@ export async function explainAuthentication(
       return {
         id: 'auth-permission',
         message: `permission denied to user "${username}" on ${directory}`,
-        remedy: `${grant}, and give the user that role: etcdctl user grant-role ${username} ROLE`,
+        remedy: `${grant}, and give the user that role: etcdctl user grant-role ${shellWord(username)} ROLE`,
       };
     // A name that etcd has not accepted is not shown: it can be `user:password`, or swapped with the password.
     return id === 'auth-wrong'

@@ -47,6 +47,11 @@ async function makeSite(release, clientCertAuth = false) {
     shell: (...lines) => bash(here([EXPORTS, ...lines].join('\n'))),
     configure: (text) =>
       writeFile(at('etcd'), `${here(text)}\naccept_warnings = version-bug, ${SLOWNESS_IDS.join()}\n`),
+    /** The warnings and problems of `check`. */
+    async complaints() {
+      const { stdout } = await runAdmin(['check', '--json', '-c', at('etcd')]);
+      return JSON.parse(stdout).results.filter(({ verdict }) => ['warning', 'problem'].includes(verdict));
+    },
     async assertWell() {
       const { status, stdout, stderr } = await runAdmin(['check', '-c', at('etcd')]);
       assert.deepEqual([status, stderr], [0, ''], stdout);
@@ -119,6 +124,22 @@ test('with a client certificate in place of the password, check finds nothing', 
   await shell('export ETCDCTL_CERT=ctdb.pem ETCDCTL_KEY=ctdb-key.pem', USERS, enableAuthentication());
   await site.configure(pageBlock('ini certificate'));
   await site.assertWell();
+});
+
+test('the printed grant for the lock R&D can be pasted, and gives away only its directory', async () => {
+  await using site = await makeSite(LATEST_RELEASE);
+  const { etcd, at, shell } = site;
+  const user = 'r&d:secret';
+  await etcd.etcdctl(['user', 'add', user]);
+  await shell('etcdctl role add ROLE', enableAuthentication());
+  await writeFile(at('etcd-password'), 'secret\n', { mode: 0o600 });
+  await site.configure(pageBlock('ini password').replace('FILES', 'R&D').replace('= ctdb', '= r&d'));
+
+  const { remedy } = (await site.complaints()).find(({ id }) => id === 'auth-permission');
+  await shell('set -e', AS_ROOT, ...remedy.match(/etcdctl [^,]*/g));
+  await site.assertWell();
+  await site.node.hold();
+  await assert.rejects(etcd.etcdctl(['put', '/_locks/_ctdb/RESEARCH/x', 'x'], { user }), /permission denied/);
 });
 
 for (const [what, text, getsExample] of [

@@ -121,10 +121,17 @@ test('key, key password and password files are secrets, and a certificate is one
     write('all', `${tls}key = ${key}\nkey_password_file = ${keyPassword}\n${login}`),
   );
   assert.deepEqual(
-    warnings.map(({ remedy }) => /chmod 600 "([^"]*)"/.exec(remedy)?.[1]),
+    warnings.map(({ remedy }) => /chmod 600 (\S+)/.exec(remedy)?.[1]),
     [key, keyPassword, password],
   );
   assert.deepEqual(await warningsOf(write('both', tls)), ['warn-secret']);
+});
+
+test('the printed chmod closes a secret whose path a shell would expand', async () => {
+  const path = write('$(echo a) "R&D\'s"', 'host = a\nusername = u\npassword = hunter2\n', 0o644);
+  const [{ remedy }] = (await load(path)).warnings;
+  execFileSync('bash', ['-c', /chmod .*/.exec(remedy)[0]]);
+  assert.deepEqual(await warningsOf(path), []);
 });
 
 test('a key without an effect is a note, and no warning', async () => {

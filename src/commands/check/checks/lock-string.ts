@@ -1,6 +1,7 @@
 /** Whether ctdb.conf makes CTDB run this helper, on the inspected lock. */
 import { type Diagnostic, diagnosticText } from '../../../base/diagnostic.ts';
 import { nearest } from '../../../base/nearest.ts';
+import { shellWord } from '../../../base/shell-word.ts';
 import { PROGRAM } from '../../../cli/table.ts';
 import type { Identity } from '../../../config/config.ts';
 import { KEYS } from '../../../config/keys.ts';
@@ -87,7 +88,7 @@ function noLock({ conf: { path, text, option }, complaints = [] }: CtdbFacts, re
     return problem(
       'ctdb-mark',
       `"${path}" begins with a byte order mark (U+FEFF): CTDB ignores its first section, ${without}`,
-      `run sed -i '1s/^\\xef\\xbb\\xbf//' ${path}`,
+      `run sed -i '1s/^\\xef\\xbb\\xbf//' ${shellWord(path)}`,
     );
   if (/^\s*(?:\[[^\]\n]*|=.*)$/m.test(text))
     return problem(
@@ -144,7 +145,7 @@ function* program(path: string, { program: kind }: CtdbFacts): Findings {
       'install the package ctdb-etcd-lock, or correct the path of the cluster lock',
     );
   if (kind === 'notExecutable')
-    yield problem('ctdb-program', `"${path}" cannot be executed`, `run chmod 755 ${path}`);
+    yield problem('ctdb-program', `"${path}" cannot be executed`, `run chmod 755 ${shellWord(path)}`);
   if (kind === 'noBundle')
     yield problem(
       'ctdb-program',
