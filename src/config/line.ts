@@ -46,7 +46,7 @@ export function parseLine(text: string): Assignment | Diagnostic | undefined {
   const quoted = /^\s*("[^"]*"|'[^']*')\s*(?:#.*)?$/.exec(rest)?.[1];
   const value = quoted?.slice(1, -1) ?? rest.replace(/\s#.*/, '').trim();
   if ((spelling + value).includes(NOT_UTF8)) {
-    const remedy = 'convert the file, for example with iconv -f latin1 -t utf8';
+    const remedy = 'save the file in UTF-8';
     return { id: 'conf-bytes', message: 'bytes that are not UTF-8', remedy };
   }
   // `-- hosts` or `_watchdog` is a line that somebody meant to disable.

@@ -19,16 +19,24 @@ const RC2_40 = '060a2a864886f70d010c0106';
 
 const DER_SEQUENCE = 0x30;
 
+/**
+ * Sends the output of `command`, which can have a private key, into a new file with mode 600. A file that exists is
+ * refused: it would keep its mode, also with `openssl -out`, and may be in use.
+ */
+export const intoPrivateFile = (command: string): string => `(umask 077; set -C; ${command} > OUT)`;
+
 /** The format of bytes that are not PEM, and the command that makes PEM of them; undefined when they may be PEM. */
 function formatOf(
   bytes: Buffer,
   { key, needsKey }: NamedFile,
 ): readonly [name: string, command: string, suffix?: string] | undefined {
+  const intoFile = (command: string): string =>
+    key === 'ca_cert' ? `${command} > OUT` : intoPrivateFile(command);
   // A mark, or a letter with its zero byte.
   if (/^(fffe|feff|00..|..00)$/.test(bytes.toString('hex', 0, 2)))
-    return ['UTF-16 text', 'iconv -f UTF-16 -t UTF-8 IN > OUT'];
+    return ['UTF-16 text', intoFile('iconv -f UTF-16 -t UTF-8 IN')];
   if (bytes.toString('latin1', 0, PEM_IN_BASE64.length) === PEM_IN_BASE64)
-    return ['a PEM file in base64', 'base64 -d IN > OUT'];
+    return ['a PEM file in base64', intoFile('base64 -d IN')];
   const [tag, length = 0] = bytes;
   if (tag !== DER_SEQUENCE) return undefined;
   const content = bytes.subarray(length < 0x80 ? 2 : 2 + (length & 0x7f)).toString('hex');
@@ -37,11 +45,11 @@ function formatOf(
     const legacy = content.includes(RC2_40) ? ' -legacy' : '';
     const part = needsKey ? '-nodes' : (PKCS12_PARTS[key] ?? '');
     // One such file can serve all three keys, so each part gets a name of its own.
-    return ['PKCS#12', `openssl pkcs12${legacy} -in IN ${part} -out OUT`, `.${key}.pem`];
+    return ['PKCS#12', intoFile(`openssl pkcs12${legacy} -in IN ${part}`), `.${key}.pem`];
   }
   if (content.startsWith(SIGNED_DATA))
     return ['PKCS#7', 'openssl pkcs7 -inform DER -in IN -print_certs -out OUT'];
-  return ['DER, not PEM', `openssl ${key === 'key' ? 'pkey' : 'x509'} -inform DER -in IN -out OUT`];
+  return ['DER, not PEM', intoFile(`openssl ${key === 'key' ? 'pkey' : 'x509'} -inform DER -in IN`)];
 }
 
 /** The remedy with a command, in which `IN` stands for the file and `OUT` for a new one beside it. */

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { shellWord } from '../../base/shell-word.ts';
 import { DiagnosticError } from '../../base/errors.ts';
-import { converted } from './file-format.ts';
+import { converted, intoPrivateFile } from './file-format.ts';
 import type { NamedFile, FiledBlock } from './pem.ts';
 
 /**
@@ -41,7 +41,7 @@ export function readPrivateKey(
       );
     // OpenSSL 3 has old ciphers only in its legacy provider, which this program does not contain.
     if (error instanceof Error && 'code' in error && error.code === 'ERR_OSSL_EVP_UNSUPPORTED') {
-      const command = 'openssl pkey -provider legacy -provider default -in IN -aes256 -out OUT';
+      const command = intoPrivateFile('openssl pkey -provider legacy -provider default -in IN -aes256');
       throw new DiagnosticError(
         'tls-key-cipher',
         `${what} is encrypted in an old way, which OpenSSL 3 cannot read`,

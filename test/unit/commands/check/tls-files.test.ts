@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { loadTls } from '../../../../src/inspect/tls/tls-files.ts';
@@ -78,7 +78,7 @@ void describe('the files of TLS', () => {
     const chain = ['crl2pkcs7', '-nocrl', '-certfile', authority.certFile];
     const store = ['pkcs12', '-export', '-in', pair.certFile, '-inkey', pair.keyFile, '-passout', 'pass:'];
     const p12 = await openssl('one store.p12', ...store, '-certfile', authority.certFile);
-    const OUTPUT = /(?:-out|>) ('[^']*'|\S+)/;
+    const OUTPUT = /(?:-out|>) ('[^']*'|[^\s)]+)/;
     const fromStore = {};
     for (const [id, what, name, config] of [
       ['tls-format', 'DER', 'caFile', { caFile: await openssl('ca', 'x509', '-in', pair.certFile, ...der) }],
@@ -91,7 +91,7 @@ void describe('the files of TLS', () => {
       ['tls-format', 'PKCS#7', 'caFile', { caFile: await openssl('p7b', ...chain, ...der) }],
       ['tls-pem-line', 'PKCS7', 'caFile', { caFile: await openssl('p7', ...chain) }],
       ['tls-format', 'PKCS#12', 'caFile', { caFile: p12 }],
-      ['tls-format', 'PKCS#12', 'certFile', { certFile: p12 }],
+      ['tls-format', 'PKCS#12', 'certFile', { certFile: newFile(readFileSync(p12)) }],
       ['tls-format', 'PKCS#12', 'certFile', { ...pair, certFile: p12 }],
       ['tls-format', 'PKCS#12', 'keyFile', { ...pair, keyFile: p12 }],
       ['tls-format', 'PKCS#12', 'keyFile', { ...pair, keyFile: await openssl('old', ...store, '-legacy') }],
@@ -122,6 +122,30 @@ void describe('the files of TLS', () => {
     await load(fromStore);
   });
 
+  test('with a private key are converted into a file with mode 600, and never into one that exists', async () => {
+    const [cert, key] = [pair.certFile, pair.keyFile].map((path) => readFileSync(path, 'utf8'));
+    const [der, p12] = [newFile(''), newFile('')];
+    await runChecked('openssl', ['pkey', '-in', pair.keyFile, '-outform', 'DER', '-out', der]);
+    const store = ['pkcs12', '-export', '-in', pair.certFile, '-inkey', pair.keyFile, '-passout', 'pass:'];
+    await runChecked('openssl', [...store, '-out', p12]);
+    const encoded = (text) => [btoa(text), Buffer.from(`\ufeff${text}`, 'utf16le')].map(newFile);
+    for (const config of [
+      ...[...encoded(key), der, p12].map((keyFile) => ({ ...pair, keyFile })),
+      ...[...encoded(cert + key), p12].map((certFile) => ({ certFile })),
+    ]) {
+      const [, command, made] = /new file: (.* ([^\s)]+)\)?)$/.exec((await refused(config)).remedy);
+      const paste = () =>
+        runChecked('sh', ['-c', `umask 022; ${command.replace(' -in ', ' -passin pass: -in ')}`]);
+      writeFileSync(made, 'in use');
+      await assert.rejects(paste(), command);
+      assert.equal(readFileSync(made, 'utf8'), 'in use');
+      rmSync(made);
+      await paste();
+      assert.equal(statSync(made).mode & 0o777, 0o600, command);
+      await load({ ...config, [config.keyFile ? 'keyFile' : 'certFile']: made });
+    }
+  });
+
   test('with a key that this program cannot read come with a command that mends it', async () => {
     const how = ['pkcs8', '-topk8', '-v1', 'PBE-MD5-DES', '-provider', 'legacy', '-provider', 'default'];
     const keyFile = await encryptKey(pair.keyFile, 'keypw', join(directory, 'old-key'), how);
@@ -129,7 +153,8 @@ void describe('the files of TLS', () => {
     const old = await refused(config);
     assert.equal(old.id, 'tls-key-cipher');
     const command = /new file: (.*)$/.exec(old.remedy)?.[1] ?? '';
-    await runChecked('sh', ['-c', `${command} -passin pass:keypw -passout pass:keypw`]);
+    await runChecked('sh', ['-c', command.replace(' -in ', ' -passin pass:keypw -passout pass:keypw -in ')]);
+    assert.equal(statSync(`${keyFile}.aes`).mode & 0o777, 0o600);
     await load({ ...config, keyFile: `${keyFile}.aes` });
 
     const ssh = join(directory, 'ssh');
