@@ -124,7 +124,7 @@ export class ClusterGuard {
     const what = `belongs to etcd cluster ${clusterIdText(clusterId)}`;
     const other = clusterIdText(this.#clusterId);
     if (this.#expectedBy !== undefined) {
-      const remedy = `correct hosts or ${this.#expectedBy}`;
+      const remedy = `correct hosts; change ${this.#expectedBy} only with CTDB stopped on all nodes`;
       throw new EtcdError('wrongCluster', endpoint, `${what}, and ${this.#expectedBy} is ${other}`, remedy);
     }
     const text = `${what}, and ${this.#firstEndpoint} to ${other}`;

@@ -13,6 +13,9 @@ export function readLockDirectory(text: string): string | undefined {
   return parent === undefined || name === undefined ? undefined : `${parent}/${name}`;
 }
 
+/** Part of each remedy that can change the lock string: a node that restarts with another one than the leader's shuts down. */
+export const LOCK_STRING_CHANGE = 'a change of the lock string needs CTDB stopped on all nodes';
+
 /** @throws {ConfigError} when the lock string and the file name different locks, because neither can be preferred */
 export function identityIn(
   file: ConfigFile,
@@ -22,7 +25,7 @@ export function identityIn(
   const name = directory?.slice(directory.lastIndexOf('/') + 1) ?? given.name;
   if (given.name !== undefined && given.name !== name) {
     const message = `--name ${quote(given.name)} and --directory ${quote(directory ?? '')} name different locks`;
-    throw new ConfigError('conf-identity', message, 'remove one of the options');
+    throw new ConfigError('conf-identity', message, `remove one of the options; ${LOCK_STRING_CHANGE}`);
   }
   if (name !== undefined && name !== (file.get('netbios_name') ?? name))
     throw mismatch(
@@ -52,6 +55,6 @@ function parentIn(file: ConfigFile, directory: string | undefined): Pick<Config,
 }
 
 function mismatch(file: ConfigFile, key: KeyName, option: string, value: string): ConfigError {
-  const remedy = 'make the file and the lock string agree, on all nodes';
+  const remedy = `make the file agree with the lock string; ${LOCK_STRING_CHANGE}`;
   return file.refuse(key, `what ${option} ${quote(value)} in the lock string says`, 'conf-identity', remedy);
 }

@@ -45,7 +45,7 @@ export function* checkClusterId(facts: Facts): Findings {
   else
     yield ok(
       'cluster-ok',
-      `ID ${text}; --cluster-id ${text} in the lock string would refuse any other cluster`,
+      `ID ${text}; --cluster-id ${text} in the lock string would refuse any other cluster; add it only with CTDB stopped on all nodes`,
     );
 }
 

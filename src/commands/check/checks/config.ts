@@ -1,6 +1,5 @@
 import { withCharacterNames } from '../../../base/character.ts';
 import { shellWord } from '../../../base/shell-word.ts';
-import { PROGRAM } from '../../../cli/table.ts';
 import { marginMsOf } from '../../../config/timing.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Findings, finding, note, ok, orRemedy, warning } from '../finding.ts';
@@ -70,7 +69,7 @@ export function* checkName({ config, name, directory, nameFailure, sambaName, ho
     yield warning(
       'name-own',
       `the lock has the name of this host, ${name}`,
-      'set netbios_name to one name for all nodes, and add --directory to the lock string',
+      'with CTDB stopped on all nodes, set netbios_name to one name for all, and add --directory to the lock string',
     );
   if (sambaName === undefined || sambaName === name) return;
   yield isInLockString
@@ -86,6 +85,6 @@ export function* checkRegistry({ smbConfWithRegistry: path }: Facts): Findings {
   yield warning(
     'name-registry',
     `"${path}" uses the registry, which testparm reads through CTDB, and CTDB waits for this lock`,
-    `set netbios_name, or --directory in the lock string of ${PROGRAM}`,
+    "set netbios_name to the lock's present name, on all nodes",
   );
 }

@@ -125,7 +125,8 @@ export function* checkLeader(facts: Facts): Findings {
 }
 
 function rivalOf({ addresses, host }: HolderRecord, facts: Facts): [cause: string, remedy: string] {
-  const otherCluster = 'if the holder belongs to another cluster, give that cluster its own --directory';
+  const otherCluster =
+    'if the holder belongs to another cluster, give that cluster its own --directory, with CTDB stopped on all its nodes';
   const inUse = addressesInUse(facts);
   if (inUse.length > 0 && addresses?.some((address) => inUse.includes(address)) === false)
     return [

@@ -4,6 +4,7 @@ import { nearest } from '../../../base/nearest.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import { PROGRAM } from '../../../cli/table.ts';
 import type { Identity } from '../../../config/config.ts';
+import { LOCK_STRING_CHANGE } from '../../../config/identity.ts';
 import { KEYS } from '../../../config/keys.ts';
 import { isFromPacemaker } from '../../../ctdb/files/conf.ts';
 import { formatLockString } from '../../../ctdb/files/lock-string.ts';
@@ -23,6 +24,8 @@ export function* checkLockString(facts: Facts): Findings {
   const wanted = wantedLockString(facts, ctdb);
   const remedy = howToSet(wanted, ctdb);
   const change = wanted === undefined ? remedy : `${WITH_ALL_STOPPED}, ${remedy}`;
+  // The other nodes may run with the wanted line already, and need no stop then.
+  const repair = wanted === undefined ? remedy : `${LOCK_STRING_CHANGE}; ${remedy}`;
   const mistake = mistakeIn(ctdb);
   if (unread?.why === 'absent') {
     const line = wanted === undefined ? '' : `; the line for it is cluster lock = ${wanted}`;
@@ -33,8 +36,8 @@ export function* checkLockString(facts: Facts): Findings {
     yield warning('ctdb-unknown', `cannot read "${path}": ${unread.message}`, 'repair that file');
   else if (refused)
     yield problem('ctdb-refused', `"${path}": ${refused}, and CTDB does not start`, 'correct that option');
-  else if (lock === '') yield noLock(ctdb, remedy);
-  else if (mistake) yield problem(mistake.id, `"${path}": ${option}: ${mistake.message}`, remedy);
+  else if (lock === '') yield noLock(ctdb, repair);
+  else if (mistake) yield problem(mistake.id, `"${path}": ${option}: ${mistake.message}`, repair);
   else if (lockString.kind !== 'helper')
     yield warning(
       'ctdb-other',
@@ -88,13 +91,13 @@ function noLock({ conf: { path, text, option }, complaints = [] }: CtdbFacts, re
     return problem(
       'ctdb-mark',
       `"${path}" begins with a byte order mark (U+FEFF): CTDB ignores its first section, ${without}`,
-      `run sed -i '1s/^\\xef\\xbb\\xbf//' ${shellWord(path)}`,
+      `${LOCK_STRING_CHANGE}; run sed -i '1s/^\\xef\\xbb\\xbf//' ${shellWord(path)}`,
     );
   if (/^\s*(?:\[[^\]\n]*|=.*)$/m.test(text))
     return problem(
       'ctdb-dropped',
       `"${path}" has a section without its "]", or a line that begins with "=": CTDB stops reading there, ${without}`,
-      'correct that line',
+      `correct that line; ${LOCK_STRING_CHANGE}`,
     );
   const release = option === 'recovery lock' ? '; up to CTDB 4.15 its name is recovery lock' : '';
   const why = complaints.find((one) => /lock/i.test(one)) ?? 'no option of that name';
@@ -142,7 +145,7 @@ function* program(path: string, { program: kind }: CtdbFacts): Findings {
     yield problem(
       'ctdb-program',
       `"${path}" does not exist`,
-      'install the package ctdb-etcd-lock, or correct the path of the cluster lock',
+      `install the package ctdb-etcd-lock, or correct the path of the cluster lock; ${LOCK_STRING_CHANGE}`,
     );
   if (kind === 'notExecutable')
     yield problem('ctdb-program', `"${path}" cannot be executed`, `run chmod 755 ${shellWord(path)}`);
@@ -180,7 +183,7 @@ function* otherConfig(facts: Facts, { conf, otherConfig: other, program }: CtdbF
     yield problem(
       'ctdb-refused-file',
       `the helper that CTDB runs would answer 3: ${diagnosticText(other.directory)}`,
-      `correct that, or the ${conf.option} in "${conf.path}"`,
+      `correct that, or the ${conf.option} in "${conf.path}"; ${LOCK_STRING_CHANGE}`,
     );
 }
 
