@@ -64,7 +64,7 @@ export function silence(endpoint: string, silentMs: number, obstacle?: Obstacle)
         'timeout',
         endpoint,
         `no answer to the authentication request ${within}`,
-        'check the load of the member and its --bcrypt-cost, and set the password again after you lower the cost',
+        "check the load of the member, and ask etcd's owner about its --bcrypt-cost",
         'auth-slow',
       );
     case undefined:

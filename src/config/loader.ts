@@ -88,7 +88,8 @@ export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configF
   const endpoints = endpointsIn(file);
   const tlsKey = TLS_KEYS.find((key) => file.has(key));
   const isPlain = endpoints.length > 0 && endpoints.every(({ secure }) => !secure);
-  const useTls = 'write "protocol = https", and no http:// before the hosts';
+  const useTls =
+    'if etcd offers TLS there, write "protocol = https", and no http:// before the hosts; otherwise remove this line';
   if (tlsKey !== undefined && isPlain) throw file.refuse(tlsKey, 'a host that uses TLS', 'conf-tls', useTls);
   const username = file.get('username');
   const config: Config = {
@@ -118,19 +119,19 @@ export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configF
     file.warn(
       'warn-no-etcd',
       'no hosts, so the helper uses 127.0.0.1:2379 on this node',
-      'set hosts, the same on all nodes',
+      'set hosts, the same on all nodes; if that is another etcd cluster, first stop CTDB on all nodes',
     );
   if (config.tls.insecureSkipVerify && isPlain)
     file.warn(
       'warn-verify',
       'insecure_skip_verify has no effect, because no host uses TLS',
-      `remove it; to encrypt, set ca_cert, ${useTls}`,
+      'remove it; to encrypt, follow "Turn TLS on while CTDB runs" in the manual',
     );
   else if (config.tls.insecureSkipVerify)
     file.warn(
       'warn-verify',
       'insecure_skip_verify is on, so anyone on the network can impersonate etcd',
-      'remove it, and name the CA in ca_cert',
+      'name the CA in ca_cert instead, and go on to the next node only when check passes',
     );
   return config;
 }
@@ -201,7 +202,7 @@ async function checkNamedFiles(file: ConfigFile, source: FileContent | undefined
     file.warn(
       'warn-secret',
       `other users can read the secret in ${quote(path)}`,
-      `run chmod 600 ${shellWord(path)}`,
+      `if etcd reads that file too, give the helper a copy with mode 600; otherwise run chmod 600 ${shellWord(path)}`,
     );
 }
 

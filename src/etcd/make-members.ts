@@ -17,7 +17,7 @@ export function makeMembers(config: Config, { onWarning, log, ...rest }: Members
   let hasWarned = false;
   // No failure: the login must be configured before authentication can be switched on while a lock is held.
   const onAuthOff = (endpoint: string): void => {
-    const text = `etcd at ${endpoint}: authentication is not enabled, so anyone can change the lock; ask etcd's owner to turn it on, once all its clients have credentials`;
+    const text = `etcd at ${endpoint}: authentication is not enabled, so anyone can change the lock; unless join set etcd up, ask etcd's owner to turn it on, once all its clients have credentials`;
     if (!hasWarned) onWarning?.({ id: 'warn-auth-off', text });
     hasWarned = true;
   };

@@ -80,5 +80,9 @@ export async function discover(
   const text = `Cannot find etcd: srv_domain "${domain}" has ${found}`;
   throw plain === undefined
     ? new SetupError('srv-none', text, 'correct it, or set hosts instead')
-    : new SetupError('srv-plain', text, 'publish them as _etcd-client-ssl._tcp, or set hosts instead');
+    : new SetupError(
+        'srv-plain',
+        text,
+        'set hosts instead, as in "Turn TLS on while CTDB runs" in the manual',
+      );
 }

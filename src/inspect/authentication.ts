@@ -51,7 +51,8 @@ export async function explainAuthentication(
     return {
       id: 'auth-no-cn',
       message: `the member requires authentication, and does not accept the CN of cert "${certFile}" ("${name}") as a user`,
-      remedy: 'start etcd with --client-cert-auth and --trusted-ca-file, or set username and password_file',
+      remedy:
+        'set username and password_file; etcd takes a CN as a user only where it requires certificates of all clients',
     };
   const user = shellWord(name);
   return {

@@ -190,11 +190,11 @@ async function explainTls(endpoint: Endpoint, tls: TlsConfig): Promise<Diagnosti
       id: 'tls-no-tls',
       message: 'the member does not speak TLS',
       remedy:
-        'write https into its --listen-client-urls, or use its https port; set protocol = http only where no member speaks TLS',
+        "use its https port, or ask etcd's owner for one beside the plain port; set protocol = http only where no member speaks TLS",
     };
   return {
     id: 'tls-closed',
     message: 'the member closed the connection during the TLS handshake',
-    remedy: "see etcd's log; if the member does not speak TLS, set protocol = http",
+    remedy: "see etcd's log; set protocol = http only where no member speaks TLS",
   };
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DESCRIBED_KEYS } from '../../../packaging/release/key-texts.ts';
 import { configErrorOf, configOf } from '../../support/config-text.ts';
+import { PAGES } from '../../support/page-blocks.ts';
 
 const warningsOf = (text) => configOf(text).warnings.map(({ id }) => id);
 
@@ -101,8 +102,10 @@ test('a key without its partner names both, and does not blame its value', () =>
   assert.doesNotMatch(message, /not shown/);
 });
 
-test('insecure_skip_verify asks for protocol = https where ca_cert alone would be refused', () => {
+test('without TLS, insecure_skip_verify leads to the order in the manual, and not to ca_cert', () => {
   const remedyOf = (hosts) => configOf(`hosts = ${hosts}\ninsecure_skip_verify = yes`).warnings[0].remedy;
-  assert.match(remedyOf('a'), /protocol = https/);
-  assert.doesNotMatch(remedyOf('https://a'), /protocol = https/);
+  const [, title] = /"(.+)"/.exec(remedyOf('a'));
+  assert.ok(PAGES.get('reference/security.md').includes(`## ${title}\n`), title);
+  assert.doesNotMatch(remedyOf('a'), /ca_cert/);
+  assert.match(remedyOf('https://a'), /ca_cert/);
 });

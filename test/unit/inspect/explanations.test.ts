@@ -43,7 +43,7 @@ test('a failure of TLS without an identifier of its own is tls-other', () =>
 const ca = await Authority.make(await temporaryDirectory('explanations'), 'ca');
 for (const [commonName, kind, id, names] of [
   ['', 'auth', 'auth-no-cn', /CN.*username/],
-  ['fs 1', 'auth', 'auth-no-cn', /--client-cert-auth/],
+  ['fs 1', 'auth', 'auth-no-cn', /"fs 1".*username/],
   ['fs 1', 'permission', 'auth-cn', /user add 'fs 1'.*readwrite \/locks\//],
 ])
   test(`a refusal of kind ${kind} to the certificate of "${commonName}" is ${id}`, async () => {

@@ -94,8 +94,7 @@ void describe('law 1: the deadline is counted from the send', () => {
       await stage.clock.advance(1_010);
       assert.equal(deadlineOf(stage), startMs + 1_000 + windowMs, 'by a renewal');
       assert.deepEqual(stage.warningIds, answeredMs > 9_000 ? ['warn-ttl'] : []);
-      for (const said of stage.warnings)
-        assert.match(said, /\b21 s.*--election-timeout.*\b6000\b.*lock_ttl = 30/);
+      for (const said of stage.warnings) assert.match(said, /\b21 s.*lock_ttl = 30.*\b6000\b/);
     });
   }
 });

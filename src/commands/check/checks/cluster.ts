@@ -78,7 +78,7 @@ export function* checkRaftLeader({ probes = [], unreachable }: Facts): Findings 
     yield warning(
       'leader-learner',
       'the member is a learner and cannot serve the lock',
-      'repeat join on its machine; without join, promote it with etcdctl member promote, or remove it from hosts',
+      "repeat join on its machine; without join, remove it from hosts until etcd's owner has promoted it",
       endpoint,
     );
 }
@@ -150,5 +150,11 @@ function faultTolerance(voters: number, down: number, hasQuorum: boolean): Findi
       : problem('members-few', `${who}: too few to serve the lock`, MAJORITY);
   const message = `${who}: the lock survives the loss of ${spare}`;
   if (spare > 0) return ok('members-ok', message);
-  return warning('members-few', message, down > 0 ? 'fix the other members' : 'run etcd with 3 members');
+  return warning(
+    'members-few',
+    message,
+    down > 0
+      ? 'fix the other members'
+      : "grow to 3 members with init and join; without join, ask etcd's owner to add them as learners first",
+  );
 }

@@ -47,6 +47,6 @@ export function* checkSize({ probes = [] }: Facts): Findings {
     : warning(
         'database-large',
         `${message}, and etcd refuses leases at its quota of ${formatMebibytes(fullest.quota)}`,
-        `raise --quota-backend-bytes, or ${IF_FULL}`,
+        `ask etcd's owner for a larger quota, or to ${IF_FULL}`,
       );
 }

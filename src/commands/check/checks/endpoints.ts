@@ -76,7 +76,7 @@ function* authentication({ endpoint, token, authenticationMs, lookupMs }: Probe,
     yield warning(
       'login-off',
       'authentication is off: anyone who reaches etcd can take the lock',
-      "ask etcd's owner to turn it on, once all nodes, the holder and all other clients have credentials",
+      "if join set etcd up, remove username and its password; otherwise ask etcd's owner to turn it on, once all nodes, the holder and all other clients have credentials",
       endpoint,
     );
     return;
@@ -87,7 +87,7 @@ function* authentication({ endpoint, token, authenticationMs, lookupMs }: Probe,
       `authentication takes ${formatLatency(authenticationMs)} of the 3.7 s in which the helper must answer`,
       lookupMs > authenticationMs / 2
         ? 'most of that is DNS: check the name servers in /etc/resolv.conf, or put the host into /etc/hosts'
-        : 'lower --bcrypt-cost of etcd, then set the password again',
+        : "check the load of the member, and ask etcd's owner about its --bcrypt-cost",
       endpoint,
     );
   const { ttlMs } = token;
@@ -98,7 +98,7 @@ function* authentication({ endpoint, token, authenticationMs, lookupMs }: Probe,
   const message = `authenticated as "${username}"; the token expires ${when}`;
   yield ttlMs === undefined || ttlMs >= SHORT_TOKEN_MS
     ? ok('login-ok', message, endpoint)
-    : warning('login-short', message, 'set a longer ttl in --auth-token of etcd', endpoint);
+    : warning('login-short', message, "ask etcd's owner for tokens that last longer", endpoint);
 }
 
 function* clockSkew({ endpoint, clockSkewMs = 0 }: Probe): Findings {

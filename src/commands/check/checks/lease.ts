@@ -37,7 +37,7 @@ export function* checkShortestLease({ config, dryRun }: Facts): Findings {
     yield warning(
       'election-differs',
       `the shortest lease that it grants is ${ttlMs / 1_000} s, and that of ${longest.endpoint} is ${longestS} s: their --election-timeout differs`,
-      'set the same --election-timeout on all members',
+      "ask etcd's owner for the same timing on all members",
       endpoint,
     );
   // A follower starts an election after a random time of one to two election timeouts.
@@ -46,7 +46,7 @@ export function* checkShortestLease({ config, dryRun }: Facts): Findings {
   const toleranceMs = toleranceMsOf(config.ttlMs, config.refreshMs);
   const enoughMs = ttlMsToSurvive(outageMs);
   const refresh = toleranceMsOf(enoughMs, config.refreshMs) < outageMs ? ' and remove refresh' : '';
-  const remedy = `set lock_ttl = ${Math.max(enoughMs, config.ttlMs) / 1_000}${refresh}, or lower --election-timeout of all members to 1000`;
+  const remedy = `set lock_ttl = ${Math.max(enoughMs, config.ttlMs) / 1_000}${refresh}, or ask etcd's owner for etcd's default timing`;
   if (longest.ttlMs > DEFAULT_SHORTEST_LEASE_MS && toleranceMs < outageMs)
     yield warning(
       'election-slow',
@@ -69,7 +69,7 @@ export function* checkRenewals({ config, dryRun }: Facts): Findings {
   const sorted = dryRun.renewalsMs.toSorted((a, b) => a - b);
   const [medianMs = 0, slowestMs = 0] = [sorted[Math.floor(sorted.length / 2)], sorted.at(-1)];
   const message = `a renewal takes ${formatLatency(medianMs)}, the slowest ${formatLatency(slowestMs)}, the timeout is ${formatLatency(longestAttemptMs)}`;
-  const remedy = 'give etcd faster disks or a separate network, or raise lock_ttl';
+  const remedy = 'raise lock_ttl, or give etcd faster disks or a separate network';
   if (START_MS + 3 * medianMs > answerMs)
     yield problem('renewal-slow', `${message}: too slow to take the lock within 4 s`, remedy);
   else

@@ -70,7 +70,8 @@ export function isNodeLocal(facts: Facts): boolean {
 
 export function* checkSharing(facts: Facts): Findings {
   if (!isNodeLocal(facts)) return;
-  const remedy = 'set hosts to addresses that all nodes reach, the same on each';
+  const remedy =
+    'set hosts to addresses that all nodes reach, the same on each; if that is another etcd cluster, first stop CTDB on all nodes';
   // The helper refuses the first kind (`lock/others.ts`).
   yield facts.sharing === 'no'
     ? problem(
