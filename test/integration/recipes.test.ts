@@ -5,15 +5,17 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { sampleConfig } from '../../packaging/release/sample-config.ts';
 import { runAdmin } from '../support/admin-command.ts';
+import { joinFiles, replaceFile } from '../support/certificates.ts';
 import { ETCD_RELEASES, EtcdCluster, etcdProgram } from '../support/etcd-cluster.ts';
 import { LATEST_RELEASE } from '../support/etcd-programs.ts';
 import { CERTIFY, enableAuthentication, MAKE_CERTIFICATES } from '../support/existing-etcd.ts';
 import { HelperBase } from '../support/helper-base.ts';
-import { renewedOnce, ROOT } from '../support/live-cluster.ts';
-import { pageBlock } from '../support/page-blocks.ts';
+import { renewedOnce, restartOneByOne, ROOT } from '../support/live-cluster.ts';
+import { pageBlock, PAGES } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 
+const CERTIFICATES = `set -e\n${MAKE_CERTIFICATES.replaceAll('IP:192.0.2.1$i', 'IP:127.0.0.1')}`;
 const USERS = pageBlock('sh users');
 const EXPORTS = USERS.match(/^export .*/gm).join('\n');
 const ROOT_PASSWORD = ROOT.user.split(':')[1];
@@ -26,7 +28,7 @@ async function makeSite(release, clientCertAuth = false) {
   const env = { ...process.env, PATH: `${dirname(etcdProgram(release, 'etcdctl'))}:${process.env['PATH']}` };
   // Without -e, as in a terminal.
   const bash = (script) => runChecked('bash', ['-c', script], { cwd: directory, env });
-  await bash(`set -e\n${MAKE_CERTIFICATES.replaceAll('IP:192.0.2.1$i', 'IP:127.0.0.1')}`);
+  await bash(CERTIFICATES);
   await copyFile(at('ca.pem'), at('etcd-ca.pem'));
   await writeFile(at('root-password'), `${ROOT_PASSWORD}\n`);
   const tls = {
@@ -125,6 +127,60 @@ test('with a client certificate in place of the password, check finds nothing', 
   await site.configure(pageBlock('ini certificate'));
   await site.assertWell();
 });
+
+for (const release of ETCD_RELEASES)
+  test(`etcd ${release} with a password gets a new CA: only the handover moves the lock, and another client works on`, async () => {
+    await using site = await makeSite(release);
+    const { etcd, node, at, shell } = site;
+    await shell(USERS, enableAuthentication(), 'cp -p ctdb-password etcd-password; cp ca.pem old-ca.pem');
+    await shell('mkdir new; cd new', CERTIFICATES.replace('etcd authority', 'new authority'));
+    await site.configure(pageBlock('ini password'));
+    let holder = await node.hold();
+    // ca.pem is the file of the other client.
+    const trust = async (file) => {
+      for (const name of ['etcd-ca.pem', 'ca.pem']) await replaceFile(at(name), file);
+    };
+    const trustBoth = async () => {
+      await trust(await joinFiles(at('both.pem'), [at('old-ca.pem'), at('new/ca.pem')]));
+      // What a handover does.
+      assert.equal((await holder.release()).status, 0);
+      holder = await node.hold();
+    };
+    const actions = [
+      [/`handover`/, trustBoth],
+      [/`cert`/, () => shell('mv new/etcd1.pem new/etcd1-key.pem .')],
+      // These members have no CA to drop. Their restart makes the holder verify the new certificates.
+      [/#run-the-members/, () => restartInUse()],
+      [/`ca_cert`/, () => trust(at('new/ca.pem'))],
+    ];
+    const assertBothWork = async (members = etcd.members) => {
+      for (const { endpoint } of members)
+        await etcd.etcdctl(['put', '/other', 'x'], { ...ROOT, endpoints: endpoint });
+      for (let count = 0; count < 2; count += 1) await renewedOnce(etcd, holder);
+    };
+    const restartInUse = async () => {
+      for (const member of etcd.members) {
+        await restartOneByOne({ members: [member] });
+        await assertBothWork([member]);
+      }
+    };
+
+    // The steps are prose, so each is known by what it names, and they run in the page's order.
+    const [, ...steps] = PAGES.get('existing-etcd.md')
+      .split('**The CA**')[1]
+      .split(/^ +\d\. /m);
+    assert.equal(steps.length, actions.length);
+    for (const step of steps) {
+      const [, act] = actions.find(([names]) => names.test(step)) ?? assert.fail(step);
+      await act();
+      await site.assertWell();
+      await assertBothWork();
+    }
+    await node.contend();
+    assert.equal((await holder.release()).status, 0);
+    await trust(at('old-ca.pem'));
+    await node.refuse('tls-authority');
+  });
 
 test('the printed grant for the lock R&D can be pasted, and gives away only its directory', async () => {
   await using site = await makeSite(LATEST_RELEASE);
