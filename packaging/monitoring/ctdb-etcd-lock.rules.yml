@@ -1,11 +1,12 @@
-# Alerts on the metrics of "ctdb_etcd_lock status --openmetrics", for Prometheus. All nodes report the same lock,
-# so alerts about it aggregate by job. docs/reference/metrics.md explains the metrics.
+# Alerts on the metrics of "ctdb_etcd_lock status --openmetrics", for Prometheus. docs/reference/metrics.md explains them.
+# All nodes of a cluster report the same lock, so alerts about it aggregate by the labels "job" and "cluster". If one job has
+# several clusters, give each one's targets its name as "cluster". Otherwise a healthy cluster hides the faults of another.
 groups:
   - name: ctdb-etcd-lock
     rules:
       - alert: CtdbLockFree
         # A node that cannot reach etcd has no value for "held".
-        expr: max by (job) (ctdb_etcd_lock_held or ctdb_etcd_lock_up) == 0
+        expr: max by (job, cluster) (ctdb_etcd_lock_held or ctdb_etcd_lock_up) == 0
         # The lock is free in each election. This outlasts one run of the timer, so it takes two in a row.
         for: 2m
         labels: { severity: critical }
@@ -14,7 +15,7 @@ groups:
           description: CTDB has no leader. Look for "Cannot take the cluster lock" in CTDB's log, and run "ctdb_etcd_lock check" on a node.
 
       - alert: CtdbLockNotRenewed
-        expr: min by (job) (ctdb_etcd_lock_last_renewal_age_seconds / ctdb_etcd_lock_lease_ttl_seconds) > 0.7
+        expr: min by (job, cluster) (ctdb_etcd_lock_last_renewal_age_seconds / ctdb_etcd_lock_lease_ttl_seconds) > 0.7
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -39,8 +40,8 @@ groups:
 
       - alert: CtdbLockLastMember
         expr: >
-          sum by (job, instance) (ctdb_etcd_lock_member_reachable) == 1
-          and count by (job, instance) (ctdb_etcd_lock_member_reachable) > 1
+          sum by (job, cluster, instance) (ctdb_etcd_lock_member_reachable) == 1
+          and count by (job, cluster, instance) (ctdb_etcd_lock_member_reachable) > 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -48,7 +49,7 @@ groups:
           description: If that member fails, this node cannot hold the lock.
 
       - alert: CtdbLockAlarm
-        expr: max by (job) (ctdb_etcd_lock_member_alarms) > 0
+        expr: max by (job, cluster) (ctdb_etcd_lock_member_alarms) > 0
         labels: { severity: critical }
         annotations:
           summary: etcd has raised an alarm
@@ -62,7 +63,7 @@ groups:
           description: '{{ $labels.kind }} {{ $labels.where }}, seen on {{ $labels.instance }}. Renew it.'
 
       - alert: CtdbLeaderDisagrees
-        expr: min by (job) (ctdb_etcd_lock_ctdb_leader_agrees) == 0
+        expr: min by (job, cluster) (ctdb_etcd_lock_ctdb_leader_agrees) == 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -101,7 +102,7 @@ groups:
           description: If it is down, the next outage of etcd stops the other nodes. Run "ctdb_etcd_lock check" there.
 
       - alert: CtdbLockMovesOften
-        expr: max by (job) (changes(ctdb_etcd_lock_fencing_revision[1h])) > 3
+        expr: max by (job, cluster) (changes(ctdb_etcd_lock_fencing_revision[1h])) > 3
         labels: { severity: warning }
         annotations:
           summary: CTDB's cluster lock moved more than three times in an hour

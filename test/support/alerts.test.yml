@@ -39,6 +39,61 @@ tests:
     alert_rule_test:
       - { eval_time: 20m, alertname: CtdbLockFree }
 
+  - name: a healthy cluster in the same job hides no alert, and gets none
+    interval: 1m
+    input_series:
+      - series: 'ctdb_etcd_lock_held{job="node",cluster="well",instance="fs1"}'
+        values: 1x30
+      - series: 'ctdb_etcd_lock_held{job="node",cluster="sick",instance="fs1"}'
+        values: 0x30
+      - series: 'ctdb_etcd_lock_last_renewal_age_seconds{job="node",cluster="well",instance="fs1"}'
+        values: 3x30
+      - series: 'ctdb_etcd_lock_last_renewal_age_seconds{job="node",cluster="sick",instance="fs1"}'
+        values: 8x30
+      - series: 'ctdb_etcd_lock_lease_ttl_seconds{job="node",cluster="well",instance="fs1"}'
+        values: 9x30
+      - series: 'ctdb_etcd_lock_lease_ttl_seconds{job="node",cluster="sick",instance="fs1"}'
+        values: 9x30
+      - series: 'ctdb_etcd_lock_member_reachable{job="node",cluster="well",instance="fs1",endpoint="e1"}'
+        values: 1x30
+      - series: 'ctdb_etcd_lock_member_reachable{job="node",cluster="sick",instance="fs1",endpoint="e1"}'
+        values: 1x30
+      - series: 'ctdb_etcd_lock_member_reachable{job="node",cluster="well",instance="fs1",endpoint="e2"}'
+        values: 1x30
+      - series: 'ctdb_etcd_lock_member_reachable{job="node",cluster="sick",instance="fs1",endpoint="e2"}'
+        values: 0x30
+      - series: 'ctdb_etcd_lock_member_alarms{job="node",cluster="well",instance="fs1"}'
+        values: 0x30
+      - series: 'ctdb_etcd_lock_member_alarms{job="node",cluster="sick",instance="fs1"}'
+        values: 1x30
+      - series: 'ctdb_etcd_lock_ctdb_leader_agrees{job="node",cluster="well",instance="fs1"}'
+        values: 1x30
+      - series: 'ctdb_etcd_lock_ctdb_leader_agrees{job="node",cluster="sick",instance="fs1"}'
+        values: 0x30
+      - series: 'ctdb_etcd_lock_fencing_revision{job="node",cluster="well",instance="fs1"}'
+        values: 7x30
+      - series: 'ctdb_etcd_lock_fencing_revision{job="node",cluster="sick",instance="fs1"}'
+        values: 0+1x30
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="CtdbLockFree",cluster="sick"}', value: 1 }
+          - { labels: '{alertname="CtdbLockNotRenewed",cluster="sick"}', value: 1 }
+          - { labels: '{alertname="CtdbLockMemberUnreachable",cluster="sick"}', value: 1 }
+          - { labels: '{alertname="CtdbLockLastMember",cluster="sick"}', value: 1 }
+          - { labels: '{alertname="CtdbLockAlarm",cluster="sick"}', value: 1 }
+          - { labels: '{alertname="CtdbLeaderDisagrees",cluster="sick"}', value: 1 }
+          - { labels: '{alertname="CtdbLockMovesOften",cluster="sick"}', value: 1 }
+
+  - name: a node in another rack cannot read the lock, which is held
+    interval: 1m
+    input_series:
+      - { series: 'ctdb_etcd_lock_held{job="node",rack="1",instance="fs1"}', values: 1x30 }
+      - { series: 'ctdb_etcd_lock_up{job="node",rack="2",instance="fs2"}', values: 0x30 }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: CtdbLockFree }
+
   - name: a node is fenced for three minutes
     interval: 1m
     input_series:
