@@ -16,6 +16,13 @@ const never =
   ({ [list]: entries }) =>
     entries.length > 0 && { amount: entries.length, text: `${entries.length}, such as: ${entries[0]}` };
 
+/** The condition that CTDB misses this event no more often than with a lock file. A node that dies runs none with either lock. */
+const runs = (event) => (ours, file) => {
+  const missedIn = ({ missedEvents }) => missedEvents.filter((one) => one.startsWith(event));
+  const amount = missedIn(ours).length - Math.max(0, ...file.map((result) => missedIn(result).length));
+  return amount > 0 && { amount, text: `CTDB did not run ${missedIn(ours).join(', ')}` };
+};
+
 /** Each gets one result with our lock and all with the lock file, and returns `{ amount, text }` if it is broken. */
 const TRIAL_CONDITIONS = {
   // The amount is for how many seconds two nodes served one file.
@@ -29,11 +36,8 @@ const TRIAL_CONDITIONS = {
   stop: never('stops'),
   ban: never('longBans'),
   error: never('errors'),
-  // A node that dies runs no event with either lock.
-  events: ({ missedEvents }, file) => {
-    const amount = missedEvents.length - Math.max(0, ...file.map((result) => result.missedEvents.length));
-    return amount > 0 && { amount, text: `CTDB did not run ${missedEvents.join(', ')}` };
-  },
+  releaseip: runs('releaseip'),
+  takeip: runs('takeip'),
 };
 
 /** What chance can break in one trial. Each gets `{ oursS, fileS, leaderTimeouts }`, the medians or the best of all trials. */
@@ -75,7 +79,7 @@ export function judge(row, results, exceptions) {
   const certain = ours
     .flatMap((result) => findingsOf(TRIAL_CONDITIONS, result, file))
     // Only a trial with the lock file shows which events are missed anyway.
-    .filter(({ condition }) => pairs > 0 || condition !== 'events');
+    .filter(({ condition }) => pairs > 0 || !['releaseip', 'takeip'].includes(condition));
   if (pairs === 0) return { verdict: fails(certain) ? 'failed' : 'open', findings: certain, trials: fewest };
 
   const [oursS, fileS] = [pausesOf(ours), isCompared ? pausesOf(file) : [0]];

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { missedEvents } from '../../ctdb/compare/address-events.ts';
+import { EXCEPTIONS } from '../../ctdb/compare/exceptions.ts';
 import { judge } from '../../ctdb/compare/judgment.ts';
 import { resultsIn } from '../../ctdb/compare/results.ts';
 import { ROWS } from '../../ctdb/compare/rows.ts';
@@ -120,9 +121,21 @@ void describe('the comparison with a lock file', () => {
 
   void it('fails on an event that only the lock file gets', () => {
     const missed = { missedEvents: ['releaseip A'] };
-    assert.equal(verdictOf([missed], [10]), 'failed events');
+    assert.equal(verdictOf([missed], [10]), 'failed releaseip');
     assert.equal(verdictOf([missed], []), 'open 1');
     assert.equal(verdictOf([missed], [missed]), 'passed');
+  });
+
+  void it('excuses one missed releaseip in the cut that ends at the last moment, and nothing beside it', () => {
+    const verdictWith = (more, row = 'fast leader cut 3.8') =>
+      verdictOf([{ missedEvents: ['releaseip A'], ...more }], [10], { row, exceptions: EXCEPTIONS });
+    assert.equal(verdictWith({}), 'passed no-releaseip');
+    assert.equal(verdictWith({}, 'fast leader cut 3.3'), 'failed releaseip');
+    assert.equal(verdictWith({ missedEvents: ['releaseip A', 'releaseip B'] }), 'failed releaseip');
+    assert.equal(verdictWith({ missedEvents: ['takeip A'] }), 'failed takeip');
+    assert.equal(verdictWith({ losses: ['1 record'] }), 'failed loss no-releaseip');
+    // A cluster is not back while an address is on two nodes, which measure.ts lists among the hangs.
+    assert.equal(verdictWith({ hangs: ['[["A"],["A"]]'] }), 'failed hang no-releaseip');
   });
 
   void it('excuses only the condition, the rows and the amount of an exception', () => {
