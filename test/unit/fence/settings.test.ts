@@ -124,6 +124,19 @@ for (const [what, isEnabled, ...loads] of [
     assert.deepEqual([await answer, world.settings.isOutdated(place)], [isEnabled, false]);
   });
 
+for (const [what, id] of [
+  ['is late', undefined],
+  ['hangs', 'conf-hung'],
+])
+  test(`a new fence = no does not count while a certificate ${what}`, async () => {
+    const world = newSettings(fileWith({ fence: true }));
+    await world.settings.place();
+    world.load = failing(id, { fence: false });
+    const answer = world.settings.isEnabled();
+    await world.clock.advance(STEP_MS);
+    assert.equal(await answer, true);
+  });
+
 for (const [what, parsed, ends] of [
   ['the file', undefined, true],
   ['only a certificate', { fence: false }, false],
