@@ -88,6 +88,7 @@ export const RELEASES = [
   RELEASE_1_8,
   new Release('1.9.0', 'db6111ff69de1eb114694ac3004615fc26f94487'),
   new Release('1.9.1', '8cad50dbbf68dcb92ddb18079d2b718c90b4d7b5'),
+  new Release('1.10.0', 'd33ad09a8529bea1683b7ac43fba20e79e65abd7'),
 ];
 
 /** The latest of them. */
