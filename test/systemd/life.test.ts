@@ -121,7 +121,7 @@ describe('after a disaster', () => {
     for (const name of ['fs2', 'fs3']) await site.destroy(site.node(name));
     await site.nodes[0].until('! ctdb_etcd_lock status');
     const startMs = performance.now();
-    await site.startOver('survivor');
+    await site.startOver(pageBlock('sh survivor'));
     t.diagnostic(`from init to healthy: ${((performance.now() - startMs) / 1_000).toFixed(0)} s`);
     await site.writeThrough(site.nodes[0]);
     await change(t, site, 'grow', await site.prepare(2), listOf(3).with(2, 'fs3=10.0.0.3,ctdb-only'));
@@ -136,7 +136,7 @@ describe('after a disaster', () => {
     await stolen.until(write);
     site.nodes = site.nodes.filter((node) => node !== stolen);
     try {
-      await site.startOver('new-ca');
+      await site.startOver(pageBlock('sh new-ca'));
       await site.nodes[0].run(`${write}; ctdb nodestatus all`);
       await assert.rejects(stolen.run(write));
       await site.writeThrough(site.nodes[1]);

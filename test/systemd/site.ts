@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
@@ -173,12 +173,20 @@ export class Site {
     await this.untilHealthy();
   }
 
-  /** The steps of "Start over". */
-  async startOver(recipe) {
-    await this.init(pageBlock(`sh ${recipe}`));
+  /**
+   * The steps of "Start over".
+   * @param survivor a node that has kept its disk
+   */
+  async startOver(init, survivor = this.nodes[0]) {
+    await this.init(init);
     await Promise.all(this.nodes.map((node) => node.run('systemctl stop ctdb')));
-    await Promise.all(this.nodes.map((node) => node.run(pageBlock('sh reset'))));
-    await this.start();
+    for (const node of this.nodes)
+      if (existsSync(join(node.root, 'var/lib/ctdb-etcd'))) await node.run(pageBlock('sh reset'));
+    for (const node of this.nodes) await this.runOn(node, 'ctdb_etcd_lock join fs1.bundle');
+    await survivor.run('systemctl enable --now ctdb');
+    await survivor.until('ctdb nodestatus');
+    await Promise.all(this.nodes.map((node) => node.run('systemctl enable --now ctdb')));
+    await this.untilHealthy();
   }
 
   /**
