@@ -26,6 +26,9 @@ const [containerfile, exampleConf, command] = ['dockerfile', 'ini', 'sh'].map((k
 /** What stands between `podman run` and the image. */
 const optionsOf = (line) => line.match(/[^\s\\]+/g).slice(2, -1);
 
+/** The nodes share one host, so each needs another name for its container and its volume. */
+const named = (line, name) => line.replace(/(--name|--volume) ctdb/g, `$1 ${name}`);
+
 const HELPER = '/usr/libexec/ctdb/ctdb_etcd_lock';
 
 // Not port 445, of which the fence could guess. ctdbd's container does not have this file.
@@ -48,6 +51,12 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
   ];
   const removeAll = () => [...storage(), 'rm', '--all', '--force', '--time', '0'];
   const nodes = [1, 2].map((number) => ({ name: `ctdb${number}`, address: `127.0.1.${number}` }));
+  const confOf = (name) => join(folder, `${name}.conf`);
+  const startNode = (name) =>
+    podman(
+      ...['run', '--detach', ...ULIMITS, ...optionsOf(named(command, name))],
+      ...['-v', `${confOf(name)}:/etc/ctdb/ctdb.conf:ro`, 'localhost/ctdb'],
+    );
 
   before(async () => {
     folder = await temporaryDirectory('podman');
@@ -69,17 +78,8 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     await podman('build', '--quiet', '--isolation', 'chroot', '--tag', 'localhost/ctdb', folder);
     for (const { name, address } of nodes) {
       // Two nodes on one host: each is told its address, which ctdbd finds by itself elsewhere.
-      const conf = join(folder, `${name}.conf`);
-      await writeFile(conf, ctdbConf.replace('[legacy]', `    node address = ${address}\n[legacy]`));
-      await podman(
-        'run',
-        '--detach',
-        ...ULIMITS,
-        ...optionsOf(command.replace('--name ctdb', `--name ${name}`)),
-        '-v',
-        `${conf}:/etc/ctdb/ctdb.conf:ro`,
-        'localhost/ctdb',
-      );
+      await writeFile(confOf(name), ctdbConf.replace('[legacy]', `    node address = ${address}\n[legacy]`));
+      await startNode(name);
     }
   });
   after(async () => {
@@ -104,6 +104,26 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     await waitFor('the node is healthy', healthy, TAKE_OVER);
     const status = await podman('exec', name, HELPER, 'status');
     assert.match(status, /^State +held$/m);
+  });
+
+  test('a record in a persistent database outlasts the replacement of all containers', async () => {
+    const untilHealthy = async () => {
+      const areOk = () => podman('exec', 'ctdb1', 'ctdb', 'nodestatus', 'all').catch(() => false);
+      await waitFor('all nodes are healthy', areOk, { withinMs: LIMIT_MS, everyMs: 1_000 });
+    };
+    await untilHealthy();
+    await podman('exec', 'ctdb1', 'ctdb', 'attach', 'passdb.tdb', 'persistent');
+    await podman('exec', 'ctdb1', 'ctdb', 'pstore', 'passdb.tdb', 'alice', 'kept');
+    for (const { name } of nodes) {
+      // The container can end before the command does.
+      await run('podman', [...storage(), 'exec', name, 'ctdb', 'shutdown'], { limitMs: LIMIT_MS });
+      await podman('wait', name);
+      await podman('rm', '--volumes', name);
+    }
+    for (const { name } of nodes) await startNode(name);
+    await untilHealthy();
+    for (const { name } of nodes)
+      assert.match(await podman('exec', name, 'ctdb', 'pfetch', 'passdb.tdb', 'alice'), /^kept/);
   });
 
   test('a frozen helper is killed by its watchdog, and the lock is held again', async () => {
@@ -139,8 +159,7 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
   /** A node as cephadm and samba-operator run one: ctdbd and smbd in two containers that share processes and CTDB's files. */
   async function startPod(name, line) {
     const at = (path) => join(folder, name, path);
-    for (const path of ['run', 'lib/persistent', 'lib/state', 'lib/volatile'])
-      await mkdir(at(path), { recursive: true });
+    await mkdir(at('run'), { recursive: true });
     const conf = readFileSync(join(folder, 'ctdb.conf'), 'utf8').replace('FILES', name.toUpperCase());
     const files = {
       'ctdb.conf': conf.replace('[legacy]', '    node address = 127.0.2.1\n[legacy]'),
@@ -151,7 +170,7 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     };
     for (const [file, text] of Object.entries(files)) await writeFile(at(file), text);
     const volume = (path, target) => ['-v', `${at(path)}:${target}`];
-    const shared = [...volume('run', '/run/ctdb'), ...volume('lib', '/var/lib/ctdb')];
+    const shared = [...volume('run', '/run/ctdb'), '-v', `${name}-ctdb:/var/lib/ctdb`];
     const start = (options, ...args) =>
       podman('run', '--detach', ...ULIMITS, ...options, 'localhost/ctdb', ...args);
     const inPod = (words) => optionsOf(words.replace('--pid host', `--pid container:${name}`));
@@ -162,12 +181,12 @@ void describe('CTDB in containers, as docs/containers.md has it', () => {
     pods.push(name);
     const startCtdb = (role, more) =>
       start([
-        ...inPod(line.replace('--name ctdb', `--name ${name}-${role}`)),
+        ...inPod(named(line, `${name}-${role}`)),
         ...['nodes', 'etcd'].flatMap((file) => volume(file, `/etc/ctdb/${file}`)),
         ...volume(`${role}.conf`, '/etc/ctdb/ctdb.conf'),
         ...more,
       ]);
-    await startCtdb('ctdb', shared);
+    await startCtdb('ctdb', volume('run', '/run/ctdb'));
     await startCtdb('peer', []); // the fence never stops the only node
     // If the peer is late, this node has started alone, and waits 44 s for that reason.
     const isHealthy = async () => (await ctdb('ctdb', 'nodestatus')).status === 0;
