@@ -57,7 +57,10 @@ export async function planCtdbNode(
   const isPacemaker = isFromPacemaker(old);
   if (old.lock !== lock && (isPacemaker || (old.lock !== '' && !options.prepare))) {
     const [message, remedy] = isPacemaker
-      ? ['Pacemaker writes ctdb.conf', `set ctdb_recovery_lock of its CTDB resource to ${lock}`]
+      ? [
+          'Pacemaker writes ctdb.conf',
+          `if Pacemaker is gone, delete the line "# CTDB-RA:" there and repeat join; otherwise stop its CTDB resource on all nodes, run join without --prepare on each, and only then set ctdb_recovery_lock to ${lock}`,
+        ]
       : [`the lock was ${quote(old.lock)}`, 'stop CTDB and run join on all nodes before you start it on any'];
     plan.warnings.push({ id: 'join-migration', message, remedy });
   }
