@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { wrapping } from '../../../src/cli/output.ts';
+import { intoPrivateFile } from '../../../src/inspect/tls/file-format.ts';
 
 function shown(text, columns) {
   let written = '';
@@ -15,6 +16,13 @@ for (const [what, text, wrapped] of [
   ['colored text', '\u001b[31mone two three four\u001b[39m\n'],
   ['a long word', '/a/long/path/of/some/file\n'],
   ['a line to copy', 'cluster lock = !/a --name FILES\n'],
+  ['a command with a quoted value', "etcdctl del 'a'\\''s, b;  [c]' d,e\n"],
+  ['a conversion of a key', `${intoPrivateFile('base64 -d /etc/ctdb/key')}\n`],
+  [
+    'the text around a command',
+    'run chmod 600 /etc/ctdb/key, or not [id]\n',
+    'run\n  chmod 600 /etc/ctdb/key,\n  or not [id]\n',
+  ],
   ['a changed line', '+ cluster lock = !/a --name FILES\n', '+ cluster lock =\n  !/a --name FILES\n'],
   ['a question', 'Take the lock away from it? [y/N] '],
 ])
