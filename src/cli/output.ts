@@ -77,7 +77,7 @@ export function fillLines(words: readonly string[], width: number): string[] {
 
 // A command, or the line for ctdb.conf, is not broken: it is there to be copied, unless it only shows a change.
 // It ends with its clause or before the identifier, but not within the quotes of `shellWord`.
-const TO_COPY = String.raw`\(?etcdctl|chmod|iconv|ssh-keygen|openssl [a-z\d]+(?= -)|(?:base64|install|mv|sed) -\w|\(umask 077; set -C;|(?:cluster|recovery) lock =`;
+const TO_COPY = String.raw`\(?etcdctl|chmod|iconv|ssh-keygen|openssl [a-z\d]+(?= -)|(?:base64|install|mv|sed|sysctl) -\w|systemctl stop \S+ &&|(?<=to )!/\S+|\(umask 077; set -C;|(?:cluster|recovery) lock =`;
 const ARGUMENTS = String.raw`(?:\\'|\B'[^']*'|(?! \[|[,;] ).)*[,;]?`;
 const UNBROKEN = new RegExp(String.raw`(?<!^[+-] )(?:${TO_COPY}) ${ARGUMENTS}|\S+`, 'g');
 

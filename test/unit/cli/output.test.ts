@@ -23,6 +23,12 @@ for (const [what, text, wrapped] of [
     'run chmod 600 /etc/ctdb/key, or not [id]\n',
     'run\n  chmod 600 /etc/ctdb/key,\n  or not [id]\n',
   ],
+  ['a chain of commands', 'systemctl stop ctdb-etcd && mv -T /a /a.$(date +%s)\n'],
+  [
+    'the text before a lock string',
+    'set it to !/a --directory /FILES\n',
+    'set it to\n  !/a --directory /FILES\n',
+  ],
   ['a changed line', '+ cluster lock = !/a --name FILES\n', '+ cluster lock =\n  !/a --name FILES\n'],
   ['a question', 'Take the lock away from it? [y/N] '],
 ])
