@@ -164,6 +164,15 @@ for (const release of ETCD_RELEASES)
         await assertBothWork([member]);
       }
     };
+    const whileOtherWrites = async (act) => {
+      let isOver = false;
+      const put = () => etcd.etcdctl(['put', '/other', 'x'], ROOT);
+      const write = async () => {
+        // A request is lost if its member or the raft leader stops meanwhile. A refusal would last.
+        while (!isOver) await put().catch(put).catch(put);
+      };
+      await Promise.all([act().finally(() => (isOver = true)), write()]);
+    };
 
     // The steps are prose, so each is known by what it names, and they run in the page's order.
     const [, ...steps] = PAGES.get('existing-etcd.md')
@@ -172,7 +181,7 @@ for (const release of ETCD_RELEASES)
     assert.equal(steps.length, actions.length);
     for (const step of steps) {
       const [, act] = actions.find(([names]) => names.test(step)) ?? assert.fail(step);
-      await act();
+      await whileOtherWrites(act);
       await site.assertWell();
       await assertBothWork();
     }
