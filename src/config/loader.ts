@@ -202,7 +202,7 @@ async function checkNamedFiles(file: ConfigFile, source: FileContent | undefined
     file.warn(
       'warn-secret',
       `other users can read the secret in ${quote(path)}`,
-      `if etcd reads that file too, give the helper a copy with mode 600; otherwise run chmod 600 ${shellWord(path)}`,
+      `if etcd reads that file too, give the helper a copy with mode 600, and tell etcd's owner; otherwise run chmod 600 ${shellWord(path)}`,
     );
 }
 

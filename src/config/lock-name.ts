@@ -14,7 +14,8 @@ const ASK_TESTPARM =
   "{ testparm -s -d 4 --parameter-name 'netbios name' 2>&1 >&3 | tr -d ' \\t' | grep -i '^doingparameternetbiosname='; } 3>&1";
 
 function nameless(id: string, problem: string): SetupError {
-  const remedy = 'set netbios_name in the configuration, the same on all nodes';
+  const remedy =
+    'set netbios_name in the configuration, the same on all nodes; if the lock is in use, keep its present name';
   return new SetupError(id, `Cannot name the lock: ${problem}`, remedy);
 }
 

@@ -31,7 +31,7 @@ export const blindDiagnostic = (reason: string): Diagnostic => ({
   id: 'fence-blind',
   message: `the fence cannot find smbd's sessions (${reason}), so this node can lose writes when it is cut off`,
   remedy:
-    "CTDB's smbd needs clustering = yes, or files are granted twice; that changes its users and SID to those in CTDB; in a container, give ctdbd SYS_PTRACE and smbd's pid namespace; run smbd under its own name, and not from a socket unit; if CTDB serves no SMB on this node, add fence-blind to accept_warnings",
+    "set clustering = yes for CTDB's smbd, which then uses the users and the SID in CTDB: without it, files are granted twice; in a container, give ctdbd SYS_PTRACE and smbd's pid namespace; run smbd under its own name, and not from a socket unit; if CTDB serves no SMB on this node, add fence-blind to accept_warnings",
 });
 
 const SMB_PORT = 445;

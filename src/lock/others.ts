@@ -78,7 +78,8 @@ export async function requireOneStore(held: HeldKey, byMs: number, tools: Others
   if ((await tools.isOnlyHere) === true && (await countMembers(members, byMs)) === 1) {
     const what =
       'no other node of CTDB can reach this etcd, so each node would take its own lock (split brain)';
-    const remedy = 'set hosts to addresses that all nodes reach, the same on each';
+    const remedy =
+      'set hosts to addresses that all nodes reach, the same on each; if that is another etcd cluster, first stop CTDB on all nodes';
     throw new EtcdError('otherStore', held.home.endpoint, what, remedy, 'etcd-local');
   }
   const { promise, resolve, reject } = Promise.withResolvers<undefined>();

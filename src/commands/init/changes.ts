@@ -74,7 +74,7 @@ function stepsFor(node: Node, old: Node | undefined): string[] {
         ];
   if (old !== undefined && old.address !== node.address)
     return [
-      `${name} has a new address: join it first`,
+      `${name} has a new address: if CTDB has run with the old one, these bundles can cost Samba's passwords, so follow "Undo a wrong list" in the manual, retire ${name}, and add the machine under another name; otherwise join it first`,
       ...(node.runsEtcd ? [`only if ${name} has joined with ${old.address} before: add --replace`] : []),
       ...(node.runsCtdb
         ? [`only if CTDB's nodes file has ${old.address}: correct it on each node, with CTDB stopped on all`]

@@ -59,7 +59,7 @@ export async function planCtdbNode(
     const [message, remedy] = isPacemaker
       ? [
           'Pacemaker writes ctdb.conf',
-          `if Pacemaker is gone, delete the line "# CTDB-RA:" there and repeat join; otherwise stop its CTDB resource on all nodes, run join without --prepare on each, and only then set ctdb_recovery_lock to ${lock}`,
+          `if Pacemaker is gone, delete the line "# CTDB-RA:" there, as in "Under Pacemaker" in the manual; otherwise stop its CTDB resource on all nodes, run join without --prepare on each, and only then set ctdb_recovery_lock to ${lock}`,
         ]
       : [`the lock was ${quote(old.lock)}`, 'stop CTDB and run join on all nodes before you start it on any'];
     plan.warnings.push({ id: 'join-migration', message, remedy });
@@ -100,7 +100,10 @@ export async function planCtdbNode(
   const [start, restart] = isPacemaker
     ? ["start Pacemaker's CTDB resource", "restart Pacemaker's CTDB resource"]
     : ['systemctl enable --now ctdb', 'systemctl restart ctdb'];
-  if (!isRunning) plan.next.push(`${start}, once all nodes have joined`);
+  if (!isRunning)
+    plan.next.push(
+      `${start}, once all nodes have joined; if this machine replaces a node, only once a node that has kept its disk is OK`,
+    );
   else
     plan.next.push(
       changes.includes(true) ? `${restart}, one node at a time, ${ONCE_ETCD_WORKS}` : `${PROGRAM} check`,

@@ -29,7 +29,7 @@ import { refuseOutdatedList } from './succession.ts';
 import { checkVersions } from './versions.ts';
 
 const CATCH_UP_TIMEOUT_MS = 60_000;
-const START_OVER = 'stop CTDB and etcd everywhere, and run init with a new directory';
+const START_OVER = 'follow "Start over" in the manual';
 
 export interface History {
   /** The administrator says that this node takes the place of a dead one. */
@@ -51,7 +51,7 @@ export function refuseOtherCluster({ views, failures }: Survey): void {
     throw new SetupError(
       'join-other-cluster',
       `the running members do not match this bundle: ${failuresText(foreign)}`,
-      'use a bundle from the directory that they were set up from, renew them if they have expired, or stop them all to start over',
+      `use a bundle from the directory that they were set up from, renew them if they have expired, or ${START_OVER}`,
     );
 }
 

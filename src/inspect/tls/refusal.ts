@@ -52,7 +52,7 @@ export function explainAlert(
   });
   switch (alert) {
     case 'protocol version':
-      return refused('enable TLS 1.2 or 1.3 on the member', 'tls-version');
+      return refused("ask etcd's owner for TLS 1.2 or 1.3", 'tls-version');
     case 'unrecognized name':
       return refused('set server_name to a name that it serves');
     case 'no application protocol':
@@ -70,7 +70,7 @@ export function explainAlert(
     default:
       // A member whose own key cannot be used sends this alert, too. So do some that want a client certificate.
       return refused(
-        `check --cipher-suites of the member and the keys of both certificates (${KEYS})${tls.certFile === undefined ? ', or set cert and key' : ''}`,
+        `${tls.certFile === undefined ? 'set cert and key, or ' : ''}check the keys of both certificates (${KEYS}), and ask etcd's owner about its --cipher-suites`,
       );
   }
 }

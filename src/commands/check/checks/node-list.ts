@@ -3,7 +3,6 @@ import { PROGRAM } from '../../../cli/table.ts';
 import type { CtdbNode } from '../../../ctdb/tool/nodes.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { nodeName } from '../../node-name.ts';
-import { ONCE_ETCD_WORKS } from '../../nodes-down.ts';
 import { detail, type Findings, warning } from '../finding.ts';
 import { addressesInUse } from './nodes.ts';
 
@@ -39,7 +38,7 @@ export function* checkNodeList(facts: Facts): Findings {
       'ctdb-reload',
       `ctdbd has not read its changed list of nodes: it ${unloaded}`,
       isRenumbered
-        ? `a running ctdbd cannot change the address of a number: undo the change, or restart CTDB on all nodes together, ${ONCE_ETCD_WORKS}`
+        ? "a running ctdbd cannot change the address of a number: undo the change, because a restart with it can lose Samba's passwords; for a new address, retire the node and add the machine"
         : 'run ctdb reloadnodes here, once all nodes have the new list',
     );
     return;

@@ -52,7 +52,7 @@ export function* checkSameStore({ dryRun }: Facts): Findings {
     yield problem(
       'store-another',
       `does not know a lease that ${known.join(' and ')} has just granted: it is another store, so two nodes could both take the lock (split brain)`,
-      'list in hosts only the members that one etcdctl member list shows',
+      'list in hosts only the members that one etcdctl member list shows; if the holder uses another etcd cluster, first stop CTDB on all nodes',
       endpoint,
     );
   if (known.length > 1 && strangers.length === 0)

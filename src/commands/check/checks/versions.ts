@@ -22,7 +22,7 @@ function* knownBugs(version: string): Findings {
     yield warning(
       'version-bug',
       `etcd ${version} has ${fixes.length} known bug${fixes.length === 1 ? '' : 's'} that can affect the lock, see check -v`,
-      `upgrade to ${fixes.reduce((a, b) => (isAtLeast(a, b) ? a : b))} or later, or add version-bug to accept_warnings`,
+      `ask etcd's owner to upgrade to ${fixes.reduce((a, b) => (isAtLeast(a, b) ? a : b))} or later, one member at a time, or add version-bug to accept_warnings`,
     );
   else {
     const unless = bugs.some(({ affectsLock }) => affectsLock === 'withOption')

@@ -71,7 +71,7 @@ const ROWS = [
     'an address was changed',
     [ctdb({ listedNodes: [...nodes(0, 1), { pnn: 2, address: '10.0.0.7' }] })],
     'ctdb-reload',
-    /restart CTDB.*read the lock/,
+    /undo.*retire/,
   ],
   ['the list cannot be read', [ctdb({ listedNodes: 'unknown' })], 'ctdb-unknown'],
   ['a peer does not show its list', [peerHas('unknown')], 'ctdb-unknown'],
