@@ -54,6 +54,12 @@ test('a backup, which only root can read, brings the secrets back after a change
   assert.notEqual(await sidOn(node), sid);
   assert.doesNotMatch(await node.run('pdbedit --list'), /alice/);
 
+  // With zeros after its header of 104 bytes, `ctdb restoredb` restores nothing, and exits with 0.
+  await node.run(`mkdir -p damaged/ctdb-backup; cd damaged; file=ctdb-backup/passdb.tdb
+    head --bytes 104 ../$file >$file; truncate --reference ../$file $file`);
+  await assert.rejects(node.run(`cd damaged\n${pageBlock('sh restore')}`), /passdb\.tdb/);
+  await site.untilHealthy();
+
   await typeIn(node, pageBlock('sh restore'));
   await typeIn(node, pageBlock('sh stop-all'));
   await onAll('systemctl start ctdb');
