@@ -76,6 +76,9 @@ export const RELEASE_1_7 = new Release('1.7.0', 'd97b64972883c74634c2e9ac97cee9f
 /** The last release whose fence can send a password to a plain endpoint after a change to TLS. */
 export const RELEASE_1_8 = new Release('1.8.0', '6efbb9e8393ff08e8562e359e73742298844442f');
 
+/** The last release whose `check` sees neither a missing drop-in or user, nor who can read the member's key. */
+export const RELEASE_1_10_1 = new Release('1.10.1', '140c9c9afbd9054aa7067be640bf1494e4a8e9dc');
+
 /** The releases that this one has to share a lock with, oldest first. */
 export const RELEASES = [
   new Release('1.1.0', 'b9708192793047c67bdba1890585b347d020d059'),
@@ -89,6 +92,7 @@ export const RELEASES = [
   new Release('1.9.0', 'db6111ff69de1eb114694ac3004615fc26f94487'),
   new Release('1.9.1', '8cad50dbbf68dcb92ddb18079d2b718c90b4d7b5'),
   new Release('1.10.0', 'd33ad09a8529bea1683b7ac43fba20e79e65abd7'),
+  RELEASE_1_10_1,
 ];
 
 /** The latest of them. */
