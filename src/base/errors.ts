@@ -1,11 +1,11 @@
-import type { Diagnostic } from './diagnostic.ts';
+import { type Advice, type Diagnostic, diagnosticText } from './diagnostic.ts';
 
 /** A diagnostic that is thrown. Any other exception is a bug of this program. */
 export class DiagnosticError extends Error implements Diagnostic {
   readonly id: string;
-  readonly remedy: string | undefined;
+  readonly remedy: Advice | undefined;
 
-  constructor(id: string, message: string, remedy?: string) {
+  constructor(id: string, message: string, remedy?: Advice) {
     super(message);
     this.id = id;
     this.remedy = remedy;
@@ -72,18 +72,22 @@ export class EtcdError extends DiagnosticError {
   readonly kind: EtcdErrorKind;
   readonly endpoint: string;
 
-  constructor(kind: EtcdErrorKind, endpoint: string, message: string, remedy?: string, id = ENTRY_OF[kind]) {
+  constructor(kind: EtcdErrorKind, endpoint: string, message: string, remedy?: Advice, id = ENTRY_OF[kind]) {
     super(id, message, remedy);
     this.kind = kind;
     this.endpoint = endpoint;
   }
 }
 
-/** The error as part of a line: endpoint, message and remedy. */
-export function etcdErrorText({ endpoint, message, remedy }: EtcdError): string {
-  const where = endpoint === '' ? 'etcd at ' : `etcd at ${endpoint}: `;
-  return where + message + (remedy === undefined ? '' : `; ${remedy}`);
+/** With the endpoint in its message, if it is a failure of etcd. */
+export function withEndpoint(failure: Diagnostic): Diagnostic {
+  if (!(failure instanceof EtcdError)) return failure;
+  const { id, endpoint, message, remedy } = failure;
+  return { id, message: `etcd at ${endpoint && `${endpoint}: `}${message}`, remedy };
 }
+
+/** The error as part of a line: endpoint, message and remedy. */
+export const etcdErrorText = (error: EtcdError): string => diagnosticText(withEndpoint(error));
 
 /** The stack or the text of an unexpected error, for one line of the log. */
 export function describeFault(error: unknown): string {

@@ -57,60 +57,19 @@ export function formatColumns(rows: readonly (readonly string[])[]): string[] {
   );
 }
 
-/** One line for each label and value, with the values below each other. */
-export function formatFields(fields: readonly (readonly [label: string, value: string])[]): string {
-  return formatColumns(fields)
-    .map((line) => `${line}\n`)
-    .join('');
-}
-
-/** Puts words, with a space between two of them, into lines of at most `width` characters. A longer word has a line of its own. */
-export function fillLines(words: readonly string[], width: number): string[] {
+/**
+ * Puts words, with a space between two of them, into lines of at most `width` characters. A longer word has a line of its own.
+ * @param margin what each line but the first begins with
+ */
+export function fillLines(words: readonly string[], width: number, margin = ''): string[] {
   const lines: string[] = [];
   for (const word of words) {
     const line = lines.at(-1);
-    if (line === undefined || widthOf(line) + 1 + widthOf(word) > width) lines.push(word);
+    if (line === undefined) lines.push(word);
+    else if (widthOf(line) + 1 + widthOf(word) > width) lines.push(margin + word);
     else lines[lines.length - 1] = `${line} ${word}`;
   }
   return lines;
-}
-
-// A command, or the line for ctdb.conf, is not broken: it is there to be copied, unless it only shows a change.
-// It ends with its clause or before the identifier, but not within the quotes of `shellWord`.
-const TO_COPY = String.raw`\(?etcdctl|chmod|iconv|ssh-keygen|openssl [a-z\d]+(?= -)|(?:base64|install|mv|sed|sysctl) -\w|systemctl stop \S+ &&|(?<=to )!/\S+|\(umask 077; set -C;|(?:cluster|recovery) lock =`;
-const ARGUMENTS = String.raw`(?:\\'|\B'[^']*'|(?! \[|[,;] ).)*[,;]?`;
-const UNBROKEN = new RegExp(String.raw`(?<!^[+-] )(?:${TO_COPY}) ${ARGUMENTS}|\S+`, 'g');
-
-/** The parts between which a text may be broken. */
-export const wordsOf = (text: string): string[] => text.match(UNBROKEN) ?? [];
-
-// The indentation of a line, with the label of a field.
-const MARGIN = /^(?:[\w ]{0,10} {2,}| *)/;
-
-/** Breaks a line at spaces. What follows stands below the value of a field, or else is indented by two more spaces. */
-function wrapLine(line: string, columns: number): string {
-  if (widthOf(line) <= columns) return line;
-  const margin = MARGIN.exec(line)?.[0] ?? '';
-  const hang = margin.trim() === '' ? '  ' : '';
-  const lines = fillLines(wordsOf(line.slice(margin.length)), columns - margin.length - hang.length);
-  return margin + lines.join(`\n${' '.repeat(margin.length)}${hang}`);
-}
-
-/** Breaks long lines between words, which a terminal would break anywhere. Not for output that programs read. */
-export function wrapping(output: Output): Output {
-  const { isTerminal, hasColor, columns } = output;
-  if (columns === undefined) return output;
-  return {
-    isTerminal,
-    hasColor,
-    columns,
-    write: (text) => {
-      output.write(text.replace(/^.*(?=\n)/gm, (line) => wrapLine(line, columns)));
-    },
-    get failure() {
-      return output.failure;
-    },
-  };
 }
 
 /** A duration in its two largest units: `1 h 5 min`, `3 min 20 s`, `12 s`. */

@@ -1,3 +1,4 @@
+import { say } from '../cli/layout.ts';
 import type { CommandContext } from './context.ts';
 
 /**
@@ -12,6 +13,6 @@ export async function confirm(
   if (wasShown && isForced) return true;
   const answer = wasShown ? await ask(`${question} [y/N] `) : 'no';
   if (/^y(es)?$/i.test(answer?.trim() ?? '')) return true;
-  err.write(`${refusal}${answer === undefined ? ': there is no terminal to ask on, use --force' : ''}\n`);
+  say(err, `${refusal}${answer === undefined ? ': there is no terminal to ask on, use --force' : ''}`);
   return false;
 }

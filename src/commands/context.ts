@@ -1,6 +1,7 @@
 import { whenAborted } from '../base/clock.ts';
 import { type Diagnostic, diagnosticLine } from '../base/diagnostic.ts';
-import { EtcdError, etcdErrorText } from '../base/errors.ts';
+import { withEndpoint } from '../base/errors.ts';
+import { formatDiagnostic } from '../cli/layout.ts';
 import type { Output } from '../cli/output.ts';
 import type { System } from '../inspect/system.ts';
 
@@ -25,14 +26,17 @@ export interface CommandContext extends System {
 export type CommandStatus = 0 | 1 | 2 | 3;
 
 /** A failure with its remedy and identifier, and with the endpoint if it is one of etcd. */
-export function failureLine(failure: Diagnostic): string {
-  return failure instanceof EtcdError ? `${etcdErrorText(failure)} [${failure.id}]` : diagnosticLine(failure);
+export const failureLine = (failure: Diagnostic): string => diagnosticLine(withEndpoint(failure));
+
+/** Prints the same for people, after `lead`. */
+export function sayFailure(output: Output, lead: string, failure: Diagnostic): void {
+  output.write(formatDiagnostic(output, lead, withEndpoint(failure)));
 }
 
 /** Prints warnings on standard error. */
 export function warnOn({ err }: CommandContext): (warning: Diagnostic) => void {
   return (warning) => {
-    err.write(`Warning: ${diagnosticLine(warning)}\n`);
+    err.write(formatDiagnostic(err, 'Warning: ', warning));
   };
 }
 

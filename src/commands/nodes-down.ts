@@ -1,3 +1,4 @@
+import { paste } from '../base/diagnostic.ts';
 import type { NodeStatus } from '../ctdb/tool/node-status.ts';
 import type { KnownNode } from '../ctdb/tool/nodes.ts';
 import { nodeName } from './node-name.ts';
@@ -25,3 +26,5 @@ export function describeNodesDown(nodes: readonly NodeStatus[], known?: readonly
  */
 export const ONCE_ETCD_WORKS = 'once check can read the lock on all nodes';
 export const WITH_ALL_STOPPED = `${ONCE_ETCD_WORKS}, and with CTDB stopped on all`;
+
+export const DISABLE_CTDB = paste('systemctl disable --now ctdb');

@@ -3,10 +3,10 @@
  * in `inspect`, `ctdb` and `cli`. The helper loads none of them.
  */
 import { ConfigError, DiagnosticError } from '../base/errors.ts';
-import { wrapping } from '../cli/output.ts';
+import { say } from '../cli/layout.ts';
 import { type Args, type CommandName, COMMANDS } from '../cli/table.ts';
 import { askOnTerminal, makeOutput } from '../cli/terminal.ts';
-import { type CommandContext, type CommandStatus, failureLine } from './context.ts';
+import { type CommandContext, type CommandStatus, failureLine, sayFailure } from './context.ts';
 
 interface Command<Name extends CommandName> {
   /** A `DiagnosticError` that it throws is printed, and gives the exit status 2. */
@@ -35,11 +35,7 @@ const OUTPUT_LOST = 3;
 
 /** Runs a command on this terminal. */
 export async function runCommand(args: Args, runtime: CommandRuntime): Promise<CommandStatus> {
-  const isForPrograms = Object.entries(args.options).some(
-    ([name, value]) => ['json', 'openmetrics', 'plugin'].includes(name) && value === true,
-  );
-  const stdout = makeOutput(STDOUT, runtime.env);
-  const [out, err] = [isForPrograms ? stdout : wrapping(stdout), wrapping(makeOutput(STDERR, runtime.env))];
+  const [out, err] = [makeOutput(STDOUT, runtime.env), makeOutput(STDERR, runtime.env)];
   const ask: CommandContext['ask'] = (question) => askOnTerminal(question, err, runtime.interrupted);
   let status: CommandStatus = 2;
   try {
@@ -51,10 +47,10 @@ export async function runCommand(args: Args, runtime: CommandRuntime): Promise<C
       out.write(`${JSON.stringify({ state: 'unknown', error: line })}\n`);
     // What the helper logs too is a full sentence already.
     const isSentence = error instanceof ConfigError || line.startsWith('Cannot ');
-    err.write(isSentence ? `${line}\n` : `${COMMANDS[args.command].failure}: ${line}\n`);
+    sayFailure(err, isSentence ? '' : `${COMMANDS[args.command].failure}: `, error);
   }
   if (out.failure === undefined || out.failure.isUnread) return status;
-  err.write(`${out.failure.line}\n`);
+  say(err, out.failure.line);
   return OUTPUT_LOST;
 }
 

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import type { Diagnostic } from '../base/diagnostic.ts';
+import type { Advice, Diagnostic } from '../base/diagnostic.ts';
 import { ConfigError } from '../base/errors.ts';
 import { plain } from '../base/nearest.ts';
 import { quote } from '../base/quote.ts';
@@ -94,14 +94,14 @@ export class ConfigFile {
   }
 
   /** The error for the value of a key that the file sets. `want` is a noun phrase. */
-  refuse(name: string, want: string, id: string, remedy?: string): ConfigError {
+  refuse(name: string, want: string, id: string, remedy?: Advice): ConfigError {
     const entry = this.#entries.get(name);
     const shown = entry === undefined || mayHoldSecret(entry) ? '(not shown)' : quote(entry.value);
     return this.#error(entry?.line ?? 0, { id, message: `${name} is ${shown}, want ${want}`, remedy });
   }
 
   /** Adds a warning about the file. */
-  warn(id: string, problem: string, remedy: string): void {
+  warn(id: string, problem: string, remedy: Advice): void {
     const count = (this.#warningCounts.get(id) ?? 0) + 1;
     this.#warningCounts.set(id, count);
     if (count > MOST_WARNINGS) return;

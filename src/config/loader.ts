@@ -2,7 +2,7 @@
  * Makes the `Config` of a file. It is complete, and its values do not contradict each other. Nothing is tried: a certificate
  * or a password can still be wrong. The command `check` tries them.
  */
-import type { Diagnostic } from '../base/diagnostic.ts';
+import { type Diagnostic, paste } from '../base/diagnostic.ts';
 import { ConfigError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { type FileContent, FileError, readFileInTime } from '../base/read-file.ts';
@@ -88,8 +88,11 @@ export function makeConfig(file: ConfigFile, choice: Omit<ConfigChoice, 'configF
   const endpoints = endpointsIn(file);
   const tlsKey = TLS_KEYS.find((key) => file.has(key));
   const isPlain = endpoints.length > 0 && endpoints.every(({ secure }) => !secure);
-  const useTls =
-    'if etcd offers TLS there, write "protocol = https", and no http:// before the hosts; otherwise remove this line';
+  const useTls = [
+    'if etcd offers TLS there, put no http:// before the hosts, and write',
+    paste('protocol = https'),
+    'otherwise remove the refused line',
+  ];
   if (tlsKey !== undefined && isPlain) throw file.refuse(tlsKey, 'a host that uses TLS', 'conf-tls', useTls);
   const username = file.get('username');
   const config: Config = {
@@ -198,12 +201,17 @@ async function checkNamedFiles(file: ConfigFile, source: FileContent | undefined
   };
   const open = source !== undefined && file.has('password') && isOpen(source) ? [file.path] : [];
   const named = await Promise.all(FILE_KEYS.map(check));
-  for (const path of new Set([...open, ...named.flat()]))
-    file.warn(
-      'warn-secret',
-      `other users can read the secret in ${quote(path)}`,
-      `if etcd reads that file too, give the helper a copy with mode 600, and tell etcd's owner; otherwise run chmod 600 ${shellWord(path)}`,
-    );
+  for (const path of new Set([...open, ...named.flat()])) {
+    // A copy of the key alone would not fit the next certificate.
+    const copy =
+      path === file.get('key') && path !== file.get('cert')
+        ? 'copies of key and certificate with mode 600, renew them together'
+        : 'a copy with mode 600, renew it with the original';
+    file.warn('warn-secret', `other users can read the secret in ${quote(path)}`, [
+      `if another program reads that file too, give the helper ${copy}, and tell that program's owner; otherwise run`,
+      paste(`chmod 600 ${shellWord(path)}`),
+    ]);
+  }
 }
 
 /** True when users other than the owner and the group root may read the file. */

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { type Advice, paste } from '../base/diagnostic.ts';
 import type { Key } from './keys.ts';
 import type { Assignment } from './line.ts';
 
@@ -25,13 +26,17 @@ export function correctionOf(
   { name, value }: Assignment,
   key: Key<unknown>,
   directory: string,
-): string | undefined {
+): Advice | undefined {
   if (value === '') return 'give it a value, or remove the line';
   if (/[^\t -~]/.test(value)) return 'if it looks right, type it again instead of pasting it';
   if (value.length > LONGEST_CORRECTED) return undefined;
   const [, cert, privateKey] = /^[([] *['"]([ -~]+)['"], *['"]([ -~]+)['"] *[)\]]$/.exec(value) ?? [];
   if (name === 'cert' && cert !== undefined && privateKey !== undefined)
-    return `write the two lines "cert = ${resolve(directory, cert)}" and "key = ${resolve(directory, privateKey)}"`;
+    return [
+      'write the two lines',
+      paste(`cert = ${resolve(directory, cert)}`),
+      paste(`key = ${resolve(directory, privateKey)}`),
+    ];
   const isList = name === 'host' || name === 'hosts';
   const candidates = [
     value.replace(isList ? /#.*|\s;.*/ : /[#;].*/, '').trim(),
@@ -40,5 +45,7 @@ export function correctionOf(
     ...(key.isFreeText === true && /^[\w./-]+$/.test(value) ? [resolve(directory, value)] : []),
   ];
   const corrected = candidates.find((one) => key.read(one) !== undefined);
-  return corrected === undefined ? undefined : `write "${name} = ${corrected.replaceAll('\t', ' ')}"`;
+  return corrected === undefined
+    ? undefined
+    : ['write', paste(`${name} = ${corrected.replaceAll('\t', ' ')}`)];
 }

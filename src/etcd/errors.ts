@@ -1,3 +1,4 @@
+import { type Advice, paste } from '../base/diagnostic.ts';
 import { EtcdError, type EtcdErrorKind, errorText } from '../base/errors.ts';
 import type { Config } from '../config/config.ts';
 
@@ -9,7 +10,7 @@ const NOT_ETCD = 'check that hosts and port lead to etcd 3.4 or newer';
 const NETWORK = 'check the network, the firewalls and hosts';
 const DNS = 'check the name servers in /etc/resolv.conf, or put the host into /etc/hosts';
 const LOGIN = 'set username and password_file, or use a client certificate whose CN is an etcd user';
-const GRANT = 'grant it: etcdctl role grant-permission --prefix=true ROLE readwrite DIRECTORY';
+const GRANT = ['grant it:', paste('etcdctl role grant-permission --prefix=true ROLE readwrite DIRECTORY')];
 const LARGE = "delete the large key in the lock's directory";
 export const MAJORITY = 'check that most members run, and reach each other on their peer port, usually 2380';
 const PROTOCOL = 'check that protocol is what the member speaks, http or https';
@@ -20,7 +21,7 @@ const REFUSED = 'the member requires a client certificate, or another one ($1)';
  * The words of a failure, what they mean for the lock, their entry in docs/reference/messages.md, and what the administrator
  * is told: without a message, the words as they are. `$1` is what the first group has matched.
  */
-type Row = readonly [words: RegExp, EtcdErrorKind, id: string, message?: string | undefined, remedy?: string];
+type Row = readonly [words: RegExp, EtcdErrorKind, id: string, message?: string | undefined, remedy?: Advice];
 
 /** The first row that fits counts. */
 export const MEANINGS: readonly Row[] = [

@@ -1,7 +1,7 @@
 import type { EtcdError } from '../base/errors.ts';
 import type { Config } from '../config/config.ts';
 import { shellWord } from '../base/shell-word.ts';
-import type { Diagnostic } from '../base/diagnostic.ts';
+import { type Diagnostic, paste } from '../base/diagnostic.ts';
 import { commonNameIn } from './tls/certificate.ts';
 import { loadTls } from './tls/tls-files.ts';
 
@@ -15,7 +15,10 @@ export async function explainAuthentication(
   { login, tls }: Config,
   directory: string,
 ): Promise<Diagnostic | undefined> {
-  const grant = `grant read and write: etcdctl role grant-permission --prefix=true ROLE readwrite ${shellWord(directory)}`;
+  const grant = [
+    'grant read and write:',
+    paste(`etcdctl role grant-permission --prefix=true ROLE readwrite ${shellWord(directory)}`),
+  ];
   const isDenied = kind === 'permission';
   if (login !== undefined) {
     const { username } = login;
@@ -23,7 +26,11 @@ export async function explainAuthentication(
       return {
         id: 'auth-permission',
         message: `permission denied to user "${username}" on ${directory}`,
-        remedy: `${grant}, and give the user that role: etcdctl user grant-role ${shellWord(username)} ROLE`,
+        remedy: [
+          grant,
+          'and give the user that role:',
+          paste(`etcdctl user grant-role ${shellWord(username)} ROLE`),
+        ],
       };
     // A name that etcd has not accepted is not shown: it can be `user:password`, or swapped with the password.
     return id === 'auth-wrong'
@@ -58,6 +65,13 @@ export async function explainAuthentication(
   return {
     id: 'auth-cn',
     message: `permission denied to "${name}", the CN of cert "${certFile}", on ${directory}`,
-    remedy: `if etcd has no such user, create it (etcdctl user add ${user} --no-password); give it a role (etcdctl user grant-role ${user} ROLE), and ${grant}`,
+    remedy: [
+      'if etcd has no such user, create it:',
+      paste(`etcdctl user add ${user} --no-password`),
+      'give it a role:',
+      paste(`etcdctl user grant-role ${user} ROLE`),
+      'and',
+      grant,
+    ],
   };
 }

@@ -7,7 +7,7 @@ import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'n
 import { asDiagnostic, type EtcdError, errorText } from '../base/errors.ts';
 import type { Endpoint, TlsConfig } from '../config/config.ts';
 import { makeTlsOptions } from '../etcd/tls.ts';
-import type { Diagnostic } from '../base/diagnostic.ts';
+import { type Diagnostic, paste } from '../base/diagnostic.ts';
 import { explainDistrust } from './tls/distrust.ts';
 import { explainAlert, wrongName } from './tls/refusal.ts';
 import { loadTls } from './tls/tls-files.ts';
@@ -116,7 +116,7 @@ export async function explainConnection(endpoint: Endpoint, tls: TlsConfig): Pro
     const { sent } = at === 'done' ? { sent: [] } : await attempt(endpoint, { rejectUnauthorized: false });
     return sent.length === 0
       ? undefined
-      : { id: 'tls-no-tls', message: 'the member speaks TLS', remedy: 'set protocol = https' };
+      : { id: 'tls-no-tls', message: 'the member speaks TLS', remedy: ['set', paste('protocol = https')] };
   }
   return explainTls(endpoint, tls).catch(asDiagnostic); // it throws for a file that cannot be used
 }

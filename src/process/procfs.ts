@@ -86,7 +86,7 @@ export function warnOfProcfs(
 ): void {
   const remedyFor = (cause: string, otherwise: string): string => {
     if (cause === SUBSET) return 'set ProcSubset=all for ctdb.service';
-    return cause === foreignBecause ? "run mount -t proc proc /proc in CTDB's pid namespace" : otherwise;
+    return cause === foreignBecause ? "in CTDB's pid namespace, run mount -t proc proc /proc" : otherwise;
   };
   const noReclaimBecause = foreignBecause ?? noBootIdBecause;
   if (noReclaimBecause !== undefined)

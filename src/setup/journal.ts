@@ -3,7 +3,7 @@
  * before the first step, so it covers an interrupted run too.
  */
 import { dirname } from 'node:path';
-import type { Diagnostic } from '../base/diagnostic.ts';
+import { type Advice, adviceText, type Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
 import { EDITED_FILES, type EditedFile } from './ctdb-files.ts';
 import { makeDirectory, onPath, writeAtomically } from './files.ts';
@@ -41,8 +41,20 @@ export interface Journal {
   /** The backups that were there before the first `join`. They are the site's, whatever is in them. */
   readonly earlierBackups: readonly string[];
   /** What a run that did not finish had to say, and the next one cannot find out any more. */
-  unfinished?: { readonly warnings: readonly Diagnostic[]; readonly next: readonly string[] } | undefined;
+  unfinished?: (Unsaid & { readonly inParts?: Unsaid }) | undefined;
 }
+
+interface Unsaid {
+  readonly warnings: readonly Diagnostic[];
+  readonly next: readonly Advice[];
+}
+
+/** Releases up to 1.10.1 can print only strings, and know nothing of `inParts`. */
+export const unfinishedOf = ({ warnings, next }: Unsaid): Journal['unfinished'] => ({
+  warnings: warnings.map((one) => ({ ...one, remedy: one.remedy && adviceText(one.remedy) })),
+  next: next.map(adviceText),
+  inParts: { warnings, next },
+});
 
 const FORMAT = 1;
 

@@ -1,5 +1,8 @@
 /** Where `join` puts the member and the certificates. None of these names is one of a distribution's etcd. */
+import { paste } from '../base/diagnostic.ts';
+
 export const SERVICE = 'ctdb-etcd';
+export const MEMBER_LOG = paste(`journalctl -u ${SERVICE}`);
 export const SYSTEMD_DIRECTORY = '/etc/systemd/system';
 export const STATE_DIRECTORY = `/var/lib/${SERVICE}`;
 

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { open, readdir } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
+import { type Paste, paste } from '../base/diagnostic.ts';
 import { SetupError, systemReason } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { shellWord } from '../base/shell-word.ts';
@@ -57,11 +58,13 @@ export const partsOf = ({ data, wal }: DataPlace): string[] =>
 export const asidePrefixOf = (part: string, standard: string): string => `${part}.${basename(standard)}.`;
 
 /** The commands that make the member one without data. */
-export const discardText = (place: DataPlace): string =>
-  [
-    `systemctl stop ${SERVICE}`,
-    ...partsOf(place).map((part) => `mv -T ${shellWord(part)} ${shellWord(part)}.$(date +%s)`),
-  ].join(' && ');
+export const discardCommand = (place: DataPlace): Paste =>
+  paste(
+    [
+      `systemctl stop ${SERVICE}`,
+      ...partsOf(place).map((part) => `mv -T ${shellWord(part)} ${shellWord(part)}.$(date +%s)`),
+    ].join(' && '),
+  );
 
 /** Each file of the log begins with the IDs of member and cluster, the latter as field 2 (etcd, etcdserverpb.Metadata). */
 async function isLogOf({ id }: Cluster, wal: string): Promise<boolean> {
@@ -123,7 +126,7 @@ export async function checkDataPlace(bundle: Bundle): Promise<DataPlace> {
       throw new SetupError(
         'join-other-data',
         `${FILES.localSettings} puts the member's log into ${quote(wal)}, and it is in ${quote(unused)}`,
-        `correct that file, or run systemctl stop ${SERVICE} and move the data`,
+        ['correct that file, or run', paste(`systemctl stop ${SERVICE}`), 'and move the data'],
       );
   return place;
 }

@@ -3,10 +3,11 @@ import { access, link, realpath, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunCommand } from '../base/command.ts';
-import type { Diagnostic } from '../base/diagnostic.ts';
+import type { Advice, Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { type FileContent, FileError, readFileInTime } from '../base/read-file.ts';
+import { say } from '../cli/layout.ts';
 import { type Output, printable } from '../cli/output.ts';
 import { utf8Of } from '../config/text-file.ts';
 import { makeDirectory, onPath, removeFile, writeAtomically } from './files.ts';
@@ -117,7 +118,7 @@ export class Plan {
   /** They change nothing, and come after all steps, so that a fault does not keep certificates from being renewed. */
   readonly checks: (() => Promise<void>)[] = [];
   /** What is left for the administrator to do. */
-  readonly next: string[] = [];
+  readonly next: Advice[] = [];
   readonly #run: RunCommand;
   readonly #found = new Map<string, Found>();
 
@@ -142,13 +143,13 @@ export class Plan {
   }
 
   /** Takes the steps in their order, or only prints them. */
-  async apply(isDry: boolean, out: Pick<Output, 'write'>, interrupted: AbortSignal): Promise<void> {
+  async apply(isDry: boolean, out: Output, interrupted: AbortSignal): Promise<void> {
     if (!isDry) await this.#refuseChanged(this.#found.keys());
     for (const { text, apply } of this.steps) {
       if (interrupted.aborted)
         throw new SetupError('join-interrupted', 'interrupted', 'repeat the command to finish');
       if (!isDry) await apply();
-      out.write(`${isDry ? 'Would' : 'Done:'} ${text}\n`);
+      say(out, `${isDry ? 'Would' : 'Done:'} ${text}`);
     }
   }
 

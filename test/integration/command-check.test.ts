@@ -227,10 +227,7 @@ void describe('a cluster without logins', needsEtcdOption('--enable-v2'), () => 
     const node = await CheckedNode.make(ON(cluster));
     await node.write('ctdb.conf', `[cluster]\n cluster lock = !${HELPER} -vv\n`);
     const [{ remedy }] = withId(await check(node), 'ctdb-identity');
-    await node.write(
-      'ctdb.conf',
-      `[cluster]\n ${/set (cluster lock = .*) on every node$/.exec(remedy)?.[1]}\n`,
-    );
+    await node.write('ctdb.conf', `[cluster]\n ${/ (cluster lock = .*)$/.exec(remedy)?.[1]}\n`);
     assert.deepEqual(verdictsOf(await check(node), 'ctdb-ok'), ['ok']);
     await node.write('ctdb.conf', '# CTDB-RA: Auto-generated\n[cluster]\n recovery lock = /lock\n');
     assert.match(

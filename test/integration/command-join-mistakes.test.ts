@@ -128,7 +128,7 @@ describe('join', { skip: lacks('sandbox'), concurrency: 3 }, () => {
       (while :; do systemctl enable --now ctdb-etcd; tail -s 0.1 --pid $(cat /run/ctdb-etcd.pid) -f /dev/null
         touch /run/ctdb-etcd.restarted; sleep 2; done) &>/dev/null & echo $! >/run/loop.pid
       until [ -e /run/ctdb-etcd.restarted ]; do sleep 0.1; done; grep -q 'out of range' /run/etcd.log`);
-    const [discard] = /systemctl stop .*(?=, then)/.exec(await assertRefused(fs3, 'join-crashing'));
+    const [discard] = /systemctl stop .*(?= ; then)/.exec(await assertRefused(fs3, 'join-crashing'));
     await fs3.run(`systemctl stop loop; ${discard}; ${fs3.join} --replace`);
     await fs3.untilServing();
     assert.equal((await fs1.etcdctl('member list')).match(/, started/g).length, 3);

@@ -204,7 +204,7 @@ describe('leave', { skip: lacks('sandbox'), concurrency: 3 }, () => {
       await node.etcdctl('put x kept');
       await assertFails(node, 'join-other-data', other);
       await node.run(`${LEAVE} --force`);
-      const [wayBack] = /mv -T .*(?= and repeat)/.exec(await assertFails(node, 'join-quorum', node.join));
+      const [wayBack] = /mv -T .*(?= ; and repeat)/.exec(await assertFails(node, 'join-quorum', node.join));
       await node.run(`${wayBack}; ${node.join}`);
       assert.match(await node.etcdctl('get x'), /kept/);
       await node.run(`${LEAVE} --force; ${other}`);

@@ -201,7 +201,7 @@ test('the printed grant for the lock R&D can be pasted, and gives away only its 
   await site.configure(pageBlock('ini password').replace('FILES', 'R&D').replace('= ctdb', '= r&d'));
 
   const { remedy } = (await site.complaints()).find(({ id }) => id === 'auth-permission');
-  await shell('set -e', AS_ROOT, ...remedy.match(/etcdctl [^,]*/g));
+  await shell('set -e', AS_ROOT, ...remedy.match(/etcdctl [^;]*/g));
   await site.assertWell();
   await site.node.hold();
   await assert.rejects(etcd.etcdctl(['put', '/_locks/_ctdb/RESEARCH/x', 'x'], { user }), /permission denied/);

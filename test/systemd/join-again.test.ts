@@ -41,7 +41,7 @@ describe('nodes of release 1.3', { skip: RELEASE_1_3.lacking }, () => {
     const { create_revision } = await holder();
     for (const node of nodes) {
       await node.run('systemctl is-active ctdb-etcd-handover');
-      assert.match(await joinOn(node), /^Next: systemctl restart ctdb-etcd/m);
+      assert.match(await joinOn(node), /^Next: .* systemctl restart ctdb-etcd$/m);
       assert.equal((await node.try('systemctl is-active ctdb-etcd-handover')).output, 'inactive\n');
     }
     assert.equal((await holder()).create_revision, create_revision);
@@ -68,7 +68,7 @@ describe('nodes of release 1.3', { skip: RELEASE_1_3.lacking }, () => {
     await node.until('test $(systemctl show -P NRestarts ctdb-etcd) -gt 0');
     const { message } = await joinOn(node).catch((error) => error);
     assert.match(message, /\[join-crashing\]/);
-    await node.run(/systemctl stop .*(?=, then)/.exec(message)[0]);
+    await node.run(/systemctl stop .*(?= ; then)/.exec(message)[0]);
     await joinOn(node, '--replace');
     await node.until(HEALTHY);
   });

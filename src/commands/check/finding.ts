@@ -1,4 +1,4 @@
-import type { Diagnostic } from '../../base/diagnostic.ts';
+import type { Advice, Diagnostic } from '../../base/diagnostic.ts';
 import type { Facts } from '../../inspect/facts.ts';
 
 export type Verdict = 'ok' | 'note' | 'warning' | 'problem';
@@ -37,15 +37,15 @@ export const note = (id: string, message: string, endpoint = ''): Finding =>
 export const detail = (id: string, message: string): Finding => ({ ...note(id, message), isDetail: true });
 
 /** Something needs attention, and does not keep this node from taking the lock. */
-export const warning = (id: string, message: string, remedy: string, endpoint = ''): Finding =>
+export const warning = (id: string, message: string, remedy: Advice, endpoint = ''): Finding =>
   finding('warning', { id, message, remedy, endpoint });
 
 /** The lock does not work or would not, or not on every node. */
-export const problem = (id: string, message: string, remedy: string, endpoint = ''): Finding =>
+export const problem = (id: string, message: string, remedy: Advice, endpoint = ''): Finding =>
   finding('problem', { id, message, remedy, endpoint });
 
 /** Gives a remedy to a finding that has none of its own. */
-export const orRemedy = (found: Finding, remedy: string): Finding => ({
+export const orRemedy = (found: Finding, remedy: Advice): Finding => ({
   ...found,
   remedy: found.remedy ?? remedy,
 });

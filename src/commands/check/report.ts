@@ -1,6 +1,7 @@
-import { diagnosticText } from '../../base/diagnostic.ts';
+import { adviceText } from '../../base/diagnostic.ts';
 import { clusterIdText } from '../../base/ids.ts';
-import { fillLines, type Output, paint, printable, wordsOf } from '../../cli/output.ts';
+import { formatAdvice, formatDiagnostic } from '../../cli/layout.ts';
+import { fillLines, type Output, paint, printable, widthOf } from '../../cli/output.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import { clusterIdsOf } from './checks/cluster.ts';
 import { type Finding, needsAction, statusOf, type Verdict } from './finding.ts';
@@ -21,13 +22,13 @@ function identityOf(facts: Facts): { lock: string | null; clusterId: string | nu
 }
 
 export function reportJson(findings: readonly Finding[], facts: Facts, version: string): string {
-  const results = findings.map(({ verdict, area, id, endpoint, message, remedy = null }) => ({
+  const results = findings.map(({ verdict, area, id, endpoint, message, remedy }) => ({
     verdict,
     area,
     id,
     endpoint,
     text: message,
-    remedy,
+    remedy: remedy === undefined ? null : adviceText(remedy),
   }));
   const verdict = ['ok', 'warnings', 'broken'][statusOf(findings)];
   const { lock, clusterId } = identityOf(facts);
@@ -59,23 +60,22 @@ export function reportBrief(
 /** On a terminal, wrapped to its width; elsewhere one line each, for programs that read them. */
 export function findingLines(findings: readonly Finding[], out: Output): string {
   const endpointWidth = Math.max(...findings.map(({ endpoint }) => endpoint.length));
-  return findings.map((finding) => `${findingLine(finding, endpointWidth, out)}\n`).join('');
+  return findings.map((finding) => findingLine(finding, endpointWidth, out)).join('');
 }
 
 function findingLine(finding: Finding, endpointWidth: number, out: Output): string {
-  const { verdict, area, id, endpoint, remedy } = finding;
+  const { verdict, area, endpoint, remedy } = finding;
   const subject = `${area.padEnd(AREA_WIDTH)}  ${endpoint && `${endpoint.padEnd(endpointWidth)}  `}`;
+  const head = `${paint(out, STYLES[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${subject}`;
+  const text = printable(finding.message);
   // A line with a remedy shows its identifier, under which docs/reference/messages.md has an entry.
-  const tag = `[${id}]`;
-  const text = printable(diagnosticText(finding)) + (remedy === undefined ? '' : ` ${tag}`);
-  const columns = out.columns ?? Infinity;
-  const beside = VERDICT_WIDTH + 2 + subject.length;
-  const isBeside = columns - beside >= Math.min(NARROWEST_TEXT, text.length);
-  const indent = isBeside ? beside : NARROW_INDENT;
-  const newLine = `\n${' '.repeat(indent)}`;
-  const lines = text.length <= columns - indent ? [text] : fillLines(wordsOf(text), columns - indent);
-  const shown = (isBeside ? subject : subject.trimEnd() + newLine) + lines.join(newLine);
-  return `${paint(out, STYLES[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${shown.replace(tag, paint(out, 'dim', tag))}`;
+  const format = (lead: string): string =>
+    remedy === undefined
+      ? formatAdvice(out, lead, text, widthOf(lead))
+      : formatDiagnostic(out, lead, finding, widthOf(lead));
+  const leastWidth = remedy === undefined ? Math.min(NARROWEST_TEXT, text.length) : NARROWEST_TEXT;
+  const isBeside = (out.columns ?? Infinity) - widthOf(head) >= leastWidth;
+  return isBeside ? format(head) : `${head.trimEnd()}\n${format(' '.repeat(NARROW_INDENT))}`;
 }
 
 /** With warnings it promises nothing: some say that the lock is not in use, or that something is not known. */

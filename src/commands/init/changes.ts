@@ -1,4 +1,5 @@
 /** What a later run of `init` may change about a cluster, and what the administrator has to do then. */
+import { type Advice, paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import {
   type Cluster,
@@ -9,6 +10,7 @@ import {
   numberedNodesOf,
 } from '../../bundle/cluster.ts';
 import { PROGRAM } from '../../cli/table.ts';
+import { DISABLE_CTDB } from '../nodes-down.ts';
 
 type Outline = Pick<Cluster, 'name' | 'nodes'>;
 
@@ -56,25 +58,31 @@ function forbiddenChange(before: Outline, after: Outline): string | undefined {
 /** @throws {SetupError} */
 export function checkChange(before: Outline, after: Outline): void {
   const message = forbiddenChange(before, after);
-  const remedy = `start from the list ${before.nodes.map(nodeText).join(' ')}, or use a new directory for a new cluster`;
+  const remedy = [
+    'use a new directory for a new cluster, or start from the list',
+    paste(before.nodes.map(nodeText).join(' ')),
+  ];
   if (message !== undefined) throw new SetupError('init-changed', message, remedy);
 }
 
-function stepsFor(node: Node, old: Node | undefined): string[] {
+function stepsFor(node: Node, old: Node | undefined): Advice[] {
   const { name } = node;
   if (node.isRetired)
     return old === undefined || old.isRetired
       ? []
       : [
-          ...(old.runsCtdb
-            ? [`if ${name} still runs, first stop CTDB there: systemctl disable --now ctdb`]
-            : []),
+          ...(old.runsCtdb ? [[`if ${name} still runs, first stop CTDB there:`, DISABLE_CTDB]] : []),
           `run join on all remaining nodes${old.runsEtcd ? `: the first removes the member of ${name}` : ''}`,
-          `then run ${PROGRAM} leave on ${name}, or erase its disk: its certificates stay valid`,
+          [
+            `the certificates of ${name} stay valid, so then erase its disk, or run there:`,
+            paste(`${PROGRAM} leave`),
+          ],
         ];
   if (old !== undefined && old.address !== node.address)
     return [
-      `${name} has a new address: if CTDB has run with the old one, these bundles can cost Samba's passwords, so follow "Undo a wrong list" in the manual, retire ${name}, and add the machine under another name; otherwise join it first`,
+      old.runsCtdb
+        ? `${name} has a new address: if CTDB has run with the old one, these bundles can cost Samba's passwords, so follow "Undo a wrong list" in the manual, retire ${name}, and add the machine under another name; otherwise join it first`
+        : `${name} has a new address: join it first, then the other nodes`,
       ...(node.runsEtcd ? [`only if ${name} has joined with ${old.address} before: add --replace`] : []),
       ...(node.runsCtdb
         ? [`only if CTDB's nodes file has ${old.address}: correct it on each node, with CTDB stopped on all`]
@@ -83,12 +91,12 @@ function stepsFor(node: Node, old: Node | undefined): string[] {
   if (!node.runsEtcd || old?.runsEtcd === true) return [];
   return [
     `${name} is a new member: join it first, then the other nodes`,
-    `the holder of the lock uses the new member only after ${PROGRAM} handover`,
+    ['the holder of the lock uses the new member only after', paste(`${PROGRAM} handover`)],
   ];
 }
 
 /** What the administrator has to do about the changes, in this order. */
-export function stepsAfter(before: Outline, after: Omit<Cluster, 'caFingerprint'>): string[] {
+export function stepsAfter(before: Outline, after: Omit<Cluster, 'caFingerprint'>): Advice[] {
   const steps = after.nodes.flatMap((node) => stepsFor(node, nodeIn(before, node)));
   // An earlier run may have added one, and `init` cannot know whether it has joined.
   if (changedMembers(before, after).length === 0)

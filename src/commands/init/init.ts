@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { paste } from '../../base/diagnostic.ts';
 import { errorText, SetupError, systemReason } from '../../base/errors.ts';
 import { clusterIdText } from '../../base/ids.ts';
 import { quote } from '../../base/quote.ts';
@@ -20,7 +21,7 @@ import {
   PEER_PORT,
 } from '../../bundle/cluster.ts';
 import { expiryOf, formatBundle, formatCluster, readCluster } from '../../bundle/format.ts';
-import { formatFields } from '../../cli/output.ts';
+import { formatFields } from '../../cli/layout.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
 import { makeDirectory, onPath, writeAtomically } from '../../setup/files.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
@@ -60,7 +61,7 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
     return writeBundles(signed, ca, { ...issuer, caFile: join(directory, CA_FILE) });
   });
   context.out.write(
-    formatFields([
+    formatFields(context.out, [
       [
         'Cluster',
         `${cluster.name}, etcd cluster ID ${clusterIdText(cluster.id)}, profile ${cluster.profile}`,
@@ -72,7 +73,7 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
         'Open',
         `TCP port ${CLIENT_PORT} from all nodes to the etcd members, ${PEER_PORT} between the members, ${CTDB_PORT} between the CTDB nodes`,
       ],
-      ['Next', `copy each bundle to its node, and run there: ${PROGRAM} join NODE.bundle`],
+      ['Next', ['copy each bundle to its node, and run there:', paste(`${PROGRAM} join NODE.bundle`)]],
       ...stepsAfter(earlier.cluster ?? cluster, cluster).map((step) => ['Note', step] as const),
     ]),
   );

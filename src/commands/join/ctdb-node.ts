@@ -1,5 +1,6 @@
 /** Plans the set-up of CTDB on this node: what is refused, and in which order the files change. */
 import type { RunCommand } from '../../base/command.ts';
+import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
@@ -59,7 +60,10 @@ export async function planCtdbNode(
     const [message, remedy] = isPacemaker
       ? [
           'Pacemaker writes ctdb.conf',
-          `if Pacemaker is gone, delete the line "# CTDB-RA:" there, as in "Under Pacemaker" in the manual; otherwise stop its CTDB resource on all nodes, run join without --prepare on each, and only then set ctdb_recovery_lock to ${lock}`,
+          [
+            'if Pacemaker is gone, delete the line "# CTDB-RA:" there, as in "Under Pacemaker" in the manual; otherwise stop its CTDB resource on all nodes, run join without --prepare on each, and only then set ctdb_recovery_lock to',
+            paste(lock),
+          ],
         ]
       : [`the lock was ${quote(old.lock)}`, 'stop CTDB and run join on all nodes before you start it on any'];
     plan.warnings.push({ id: 'join-migration', message, remedy });
@@ -99,14 +103,20 @@ export async function planCtdbNode(
 
   const [start, restart] = isPacemaker
     ? ["start Pacemaker's CTDB resource", "restart Pacemaker's CTDB resource"]
-    : ['systemctl enable --now ctdb', 'systemctl restart ctdb'];
+    : [
+        ['run', paste('systemctl enable --now ctdb')],
+        ['run', paste('systemctl restart ctdb')],
+      ];
   if (!isRunning)
-    plan.next.push(
-      `${start}, once all nodes have joined; if this machine replaces a node, only once a node that has kept its disk is OK`,
-    );
+    plan.next.push([
+      'once all nodes have joined (if this machine replaces a node, only once a node that has kept its disk is OK),',
+      start,
+    ]);
   else
     plan.next.push(
-      changes.includes(true) ? `${restart}, one node at a time, ${ONCE_ETCD_WORKS}` : `${PROGRAM} check`,
+      changes.includes(true)
+        ? [`${ONCE_ETCD_WORKS}, one node at a time,`, restart]
+        : ['run', paste(`${PROGRAM} check`)],
     );
 }
 

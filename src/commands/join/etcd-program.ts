@@ -2,6 +2,7 @@
 import { lstat, readlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
+import { paste } from '../../base/diagnostic.ts';
 import { SetupError, systemReason } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import { outputOf } from '../../ctdb/tool/run.ts';
@@ -14,11 +15,11 @@ const COMMAND_TIMEOUT_MS = 10_000;
 const MOST_LINKS = 40;
 
 const unusable = (message: string): SetupError =>
-  new SetupError(
-    'join-etcd',
-    message,
-    "install etcd (Debian: etcd-server), or run install -m 755 etcd /usr/local/bin with etcd's own binary and name it with --etcd",
-  );
+  new SetupError('join-etcd', message, [
+    "install etcd (Debian: etcd-server); or, with etcd's own binary, run",
+    paste('install -m 755 etcd /usr/local/bin'),
+    'and name it with --etcd',
+  ]);
 
 /** The program after --etcd, or else that of an earlier `join`, or else the one in PATH. */
 export async function findEtcd(given: string | undefined, run: RunCommand): Promise<EtcdProgram> {

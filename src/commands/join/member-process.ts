@@ -6,8 +6,8 @@ import { clientUrl, PEER_PORT } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { outputOf } from '../../ctdb/tool/run.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
-import { SERVICE } from '../../setup/layout.ts';
-import { type DataPlace, discardText, hasLog } from '../../setup/member-data.ts';
+import { MEMBER_LOG, SERVICE } from '../../setup/layout.ts';
+import { type DataPlace, discardCommand, hasLog } from '../../setup/member-data.ts';
 import { mustRun } from '../../setup/must-run.ts';
 import { findObstacle, probePort } from '../../setup/reach.ts';
 import type { CommandContext } from '../context.ts';
@@ -33,7 +33,7 @@ export async function start(
   const deadlineMs = clock.now() + START_TIMEOUT_MS;
   while (!(await hasLog(walDirectory)) || (await probePort(bundle.node.address, PEER_PORT)) !== 'open') {
     if (!(await isActive(run)) || clock.now() > deadlineMs || interrupted.aborted) {
-      const remedy = `see journalctl -u ${SERVICE}, then repeat the command`;
+      const remedy = ['see', MEMBER_LOG, 'then repeat join'];
       throw new SetupError('join-start', 'the etcd member has not started', remedy);
     }
     await delay(POLL_MS);
@@ -55,11 +55,13 @@ export async function refuseCrashingMember(
     await delay(POLL_MS);
     const [isUp, isLate] = [await isActive(run), clock.now() > deadlineMs];
     if (!isUp && (wasUp || isLate))
-      throw new SetupError(
-        'join-crashing',
-        'the etcd member exits each time that systemd starts it',
-        `see journalctl -u ${SERVICE}; if its data is damaged or was set back, as by a snapshot, run ${discardText(place)}, then join --replace`,
-      );
+      throw new SetupError('join-crashing', 'the etcd member exits each time that systemd starts it', [
+        'see',
+        MEMBER_LOG,
+        'if its data is damaged or was set back, as by a snapshot, run',
+        discardCommand(place),
+        'then join --replace',
+      ]);
     if (wasUp && isLate) return;
     wasUp = isUp;
     if (member.isAsked) continue;

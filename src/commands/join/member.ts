@@ -1,4 +1,5 @@
 /** The node's etcd member. A running member is never restarted: another one may be down, and the quorum would go. */
+import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
@@ -7,7 +8,13 @@ import { outputOf } from '../../ctdb/tool/run.ts';
 import { writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
-import { checkDataPlace, discardText, findWayBack, hasBeenMember, hasLog } from '../../setup/member-data.ts';
+import {
+  checkDataPlace,
+  discardCommand,
+  findWayBack,
+  hasBeenMember,
+  hasLog,
+} from '../../setup/member-data.ts';
 import { bootstrapText, closedBootstrapText, settingsText, unitText } from '../../setup/member-files.ts';
 import { mustRun } from '../../setup/must-run.ts';
 import type { Plan } from '../../setup/plan.ts';
@@ -48,7 +55,10 @@ export async function planMember(
   await mustRun(run, 'setpriv', '--version'); // the unit needs it
   const unit = await readUnit(run, SERVICE);
   if (unit.isMasked)
-    throw new SetupError('join-system', `${SERVICE}.service is masked`, `run systemctl unmask ${SERVICE}`);
+    throw new SetupError('join-system', `${SERVICE}.service is masked`, [
+      'run',
+      paste(`systemctl unmask ${SERVICE}`),
+    ]);
   if (!unit.isRunning) await planOtherEtcd(plan, bundle.node, run);
 
   const isNew = !(await hasLog(place.wal));
@@ -68,7 +78,7 @@ export async function planMember(
     plan.warnings.push({
       id: 'join-replace',
       message: 'the member has its data, so it is not replaced',
-      remedy: `if that data is damaged, first run ${discardText(place)}`,
+      remedy: ['if that data is damaged, first run', discardCommand(place)],
     });
   if (outputOf(await run('id', [SERVICE], COMMAND_TIMEOUT_MS)) === undefined)
     plan.addCommand(
@@ -110,5 +120,5 @@ export async function planMember(
   if (!isNew && !isLearner && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
     plan.checks.push(() => refuseCrashingMember(bundle, place, context));
   if (!isNew && unit.isActive && changes.includes(true))
-    plan.next.push(`systemctl restart ${SERVICE}, while all other members are healthy`);
+    plan.next.push(['while all other members are healthy, run', paste(`systemctl restart ${SERVICE}`)]);
 }

@@ -3,12 +3,13 @@
  * has no vote and so cannot cost the quorum. That includes a member that has lost its data: it has forgotten its votes.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { type Advice, paste } from '../../base/diagnostic.ts';
 import { errorText, SetupError } from '../../base/errors.ts';
 import { hasFirstMembers, membersOf, PEER_PORT, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { GatewayMember } from '../../etcd/gateway.ts';
-import { SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
-import { type DataPlace, discardText } from '../../setup/member-data.ts';
+import { MEMBER_LOG, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { type DataPlace, discardCommand } from '../../setup/member-data.ts';
 import type { Bootstrap, EtcdProgram } from '../../setup/member-files.ts';
 import type { Plan, Step } from '../../setup/plan.ts';
 import type { CommandContext } from '../context.ts';
@@ -29,7 +30,7 @@ import { refuseOutdatedList } from './succession.ts';
 import { checkVersions } from './versions.ts';
 
 const CATCH_UP_TIMEOUT_MS = 60_000;
-const START_OVER = 'follow "Start over" in the manual';
+export const START_OVER = 'follow "Start over" in the manual';
 
 export interface History {
   /** The administrator says that this node takes the place of a dead one. */
@@ -56,10 +57,10 @@ export function refuseOtherCluster({ views, failures }: Survey): void {
 }
 
 /** The first remedy, if there is one, for a member without its data. */
-const wayBack = ({ wayBack: command }: History): string =>
+const wayBack = ({ wayBack: command }: History): Advice =>
   command === undefined
-    ? ''
-    : `to go on with the data that was moved aside, run ${command} and repeat the command; otherwise, `;
+    ? []
+    : ['to go on with the data that was moved aside, run', paste(command), 'and repeat join; otherwise,'];
 
 function noQuorum({ cluster, node }: Bundle, { failures }: Survey, history: History): SetupError {
   const why = history.hasBeenMember
@@ -67,11 +68,10 @@ function noQuorum({ cluster, node }: Bundle, { failures }: Survey, history: Hist
     : `${node.name} has to join a running cluster`;
   const silent = failures.length === 0 ? '' : `: ${failuresText(failures)}`;
   const mayBeNew = !history.hasBeenMember && !history.replace && !hasFirstMembers(cluster);
-  return new SetupError(
-    'join-quorum',
-    `${why}, and no majority of its members answers${silent}`,
-    `${wayBack(history)}start the other members, and open port ${PEER_PORT} between them; if ${mayBeNew ? 'the cluster has never run' : 'a majority has lost its data'}, ${START_OVER}`,
-  );
+  return new SetupError('join-quorum', `${why}, and no majority of its members answers${silent}`, [
+    wayBack(history),
+    `start the other members, and open port ${PEER_PORT} between them; if ${mayBeNew ? 'the cluster has never run' : 'a majority has lost its data'}, ${START_OVER}`,
+  ]);
 }
 
 export async function planMembership(
@@ -112,11 +112,10 @@ export async function planMembership(
     const isReturning = old !== undefined || history.hasBeenMember || hasFirstMembers(cluster);
     if (isReturning && !history.replace) {
       const message = `${node.name} has been a member of this cluster, and its data is not in ${STATE_DIRECTORY}`;
-      throw new SetupError(
-        'join-replace',
-        message,
-        `${wayBack(history)}if the old node is gone for good, add --replace`,
-      );
+      throw new SetupError('join-replace', message, [
+        wayBack(history),
+        'if the old node is gone for good, add --replace',
+      ]);
     }
     await checkEntry(bundle, view, old, unreachable);
     if (old !== undefined)
@@ -200,11 +199,11 @@ export async function isStillLearner(bundle: Bundle, place: DataPlace): Promise<
   if (view?.hasQuorum !== true) return false;
   const own = memberOf(bundle.node, view);
   if (own?.peerURLs?.includes(peerUrl(bundle.node)) === true) return own.isLearner === true;
-  throw new SetupError(
-    'join-removed',
-    'the member on this node has been removed from the cluster',
-    `if ${bundle.node.name} is retired or replaced, run leave; to bring it back, run ${discardText(place)}, and add --replace`,
-  );
+  throw new SetupError('join-removed', 'the member on this node has been removed from the cluster', [
+    `if ${bundle.node.name} is retired or replaced, run leave; to bring it back, run`,
+    discardCommand(place),
+    'and repeat join with --replace',
+  ]);
 }
 
 /** Gives the learner its vote. etcd refuses that until the learner has caught up with the raft leader. */
@@ -223,11 +222,11 @@ export async function promote(bundle: Bundle, { clock, interrupted }: CommandCon
       return;
     } catch (error) {
       if (clock.now() > deadlineMs || interrupted.aborted)
-        throw new SetupError(
-          'join-learner',
-          `the new member has no vote yet: ${errorText(error)}`,
-          `open port ${PEER_PORT} of this node to the other members, see journalctl -u ${SERVICE}, then repeat the command`,
-        );
+        throw new SetupError('join-learner', `the new member has no vote yet: ${errorText(error)}`, [
+          `open port ${PEER_PORT} of this node to the other members, and see`,
+          MEMBER_LOG,
+          'then repeat join',
+        ]);
     }
     await delay(500);
   }

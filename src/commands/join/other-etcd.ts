@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { RunCommand } from '../../base/command.ts';
+import { paste } from '../../base/diagnostic.ts';
 import { SetupError, systemReason } from '../../base/errors.ts';
 import { CLIENT_PORT, type Node, PEER_PORT } from '../../bundle/cluster.ts';
 import { callGateway, countKeys } from '../../etcd/gateway.ts';
@@ -31,8 +32,10 @@ export async function planOtherEtcd(plan: Plan, { address }: Node, run: RunComma
   const { isRunning, isEnabled } = await readUnit(run, 'etcd');
   if (isRunning || isEnabled) {
     const use = await findUse();
-    const remedy =
-      'keep the lock in that etcd without join, or run systemctl disable --now etcd if nothing needs it';
+    const remedy = [
+      'keep the lock in that etcd without join; or, if nothing needs it, run',
+      paste('systemctl disable --now etcd'),
+    ];
     if (use !== undefined)
       throw new SetupError('join-other-etcd', `etcd.service on this node ${use}`, remedy);
     plan.addCommand('systemctl', 'disable', '--now', 'etcd');
@@ -41,7 +44,7 @@ export async function planOtherEtcd(plan: Plan, { address }: Node, run: RunComma
     const server = createServer((socket) => socket.destroy()).listen(port, address);
     await once(server, 'listening').catch((error: unknown) => {
       const message = `cannot listen on port ${port} of ${address} (${systemReason(error).code})`;
-      throw new SetupError('join-port', message, 'ss -ltnp shows what uses the port');
+      throw new SetupError('join-port', message, ['to see what uses the port, run', paste('ss -ltnp')]);
     });
     server.close();
   }

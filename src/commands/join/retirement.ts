@@ -12,6 +12,7 @@ import { callGateway, type GatewayMember } from '../../etcd/gateway.ts';
 import { type HolderRecord, parseHolder } from '../../lock/holder-record.ts';
 import type { Plan } from '../../setup/plan.ts';
 import { changeMembers, failuresText, memberOf, memberText, survey, type View } from './live-cluster.ts';
+import { START_OVER } from './membership.ts';
 import { refuseRunningNode } from './running-node.ts';
 
 interface Removal {
@@ -49,8 +50,7 @@ export async function planRetirement(
     if (installed === undefined) return;
     const silent = failures.length === 0 ? '' : `: ${failuresText(failures)}`;
     const message = `retired members can only be removed with a quorum, and none of the remaining members has one${silent}`;
-    const remedy =
-      'start them and repeat the command; if a majority is gone for good, run init with a new directory';
+    const remedy = `start them and repeat the command; if a majority is gone for good, ${START_OVER}`;
     // The helper must not lose a member that the cluster may still depend on.
     if (membersOf(installed).some((one) => retired.some(({ name }) => name === one.name)))
       throw new SetupError('join-quorum', message, remedy);

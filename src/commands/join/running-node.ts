@@ -9,6 +9,7 @@ import { insisting } from '../../setup/ask-ctdb.ts';
 import { FILES } from '../../setup/layout.ts';
 import { probePort } from '../../setup/reach.ts';
 import { knownNodesOf, nodeName } from '../node-name.ts';
+import { DISABLE_CTDB } from '../nodes-down.ts';
 import { survey } from './live-cluster.ts';
 
 /** Undefined if this node's ctdbd does not run, or does not know the node. */
@@ -39,11 +40,10 @@ export async function refuseRunningNode(
   if (connected === false) return;
   const port = connected === true ? 'open' : await probePort(node.address, CTDB_PORT);
   if (port === 'open')
-    throw new SetupError(
-      'join-retired',
-      `the bundle retires ${name} for good, and CTDB is running there`,
-      `run systemctl disable --now ctdb on it first; if it is the wrong node, copy ${FILES.installed} into the directory of init, and run init again`,
-    );
+    throw new SetupError('join-retired', `the bundle retires ${name} for good, and CTDB is running there`, [
+      `if it is the wrong node, copy ${FILES.installed} into the directory of init, and run init again; otherwise first run on that node:`,
+      DISABLE_CTDB,
+    ]);
   // A silent machine is dead, unless its member answers: then a firewall hides the port.
   if (port === 'silent' && (await survey(member?.clientURLs ?? [], bundle)).views.length > 0)
     throw new SetupError(

@@ -5,7 +5,9 @@
 import { rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
+import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
+import { formatAdvice, say } from '../../cli/layout.ts';
 import type { Args } from '../../cli/table.ts';
 import { parseLockString } from '../../ctdb/files/lock-string.ts';
 import { readRunningLock } from '../../setup/ask-ctdb.ts';
@@ -28,7 +30,7 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   const journal = await findJournal(context.env);
   // A first `join` of release 1.2 that did not finish has left files, but no cluster ID.
   if (journal.clusterId === '' && Object.keys(journal.wholeFiles).length === 0) {
-    out.write('This node has not joined, nothing to change\n');
+    say(out, 'This node has not joined, nothing to change');
     return 0;
   }
   const refusal = await findRunningCtdb(journal, context.run);
@@ -47,11 +49,11 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   }
   // One that was inferred depends on backups, which the steps remove.
   await saveJournal(journal);
-  await plan.apply(false, isAsking ? { write: () => undefined } : out, interrupted);
+  await plan.apply(false, isAsking ? { ...out, write: () => undefined } : out, interrupted);
   if (isAsking) out.write(`Done: all ${plan.steps.length} steps\n`);
   for (const directory of [FILES.journal, `${SYSTEMD_DIRECTORY}/${ADDRESS_DROP_IN}`].map(dirname))
     await rmdir(directory).catch(() => undefined); // it has files of the administrator
-  for (const next of plan.next) out.write(`Next: ${next}\n`);
+  for (const next of plan.next) out.write(formatAdvice(out, 'Next: ', next));
   return 0;
 }
 
@@ -61,16 +63,19 @@ async function findRunningCtdb(
   run: RunCommand,
 ): Promise<SetupError | undefined> {
   const running = await readRunningLock(run);
-  const beforeLeaving = 'on this node before you leave; to go back to another lock, stop it on all nodes';
+  const otherLock = 'to go back to another lock, stop it on all nodes';
   if (running === 'down') {
     // There is no ctdbd while the unit waits for the storage, or for its restart. Behind another unit, such as a mount that
     // hangs, it is even inactive, and has only a job. That is read first, because it can become a running unit meanwhile.
     const job = await mustRun(run, 'systemctl', 'show', '--property=Job', 'ctdb');
     if (!/^Job=[1-9]/m.test(job) && !(await readUnit(run, 'ctdb')).isRunning) return undefined;
     const message = 'systemd is starting or stopping CTDB';
-    return new SetupError('leave-running', message, `run systemctl stop ctdb ${beforeLeaving}`);
+    return new SetupError('leave-running', message, [
+      `${otherLock}; on this node, before you leave, run`,
+      paste('systemctl stop ctdb'),
+    ]);
   }
-  const remedy = `stop it ${beforeLeaving}`;
+  const remedy = `stop it on this node before you leave; ${otherLock}`;
   if (running.lock === undefined) return new SetupError('leave-running', running.doubt, remedy);
   const parsed = parseLockString(running.lock);
   if (parsed.kind !== 'helper') return undefined;

@@ -1,5 +1,6 @@
 import { EtcdError } from '../../base/errors.ts';
-import { formatFields, paint, printable } from '../../cli/output.ts';
+import { formatFields, say } from '../../cli/layout.ts';
+import { type Output, paint, printable } from '../../cli/output.ts';
 import { type Args, choiceOf } from '../../cli/table.ts';
 import type { KeyValue } from '../../cluster/member.ts';
 import type { KnownNode } from '../../ctdb/tool/nodes.ts';
@@ -23,17 +24,18 @@ export async function run({ options }: Args<'release'>, context: CommandContext)
     if (!options.dead) await requireOneCluster(lock, clock);
     const [holder, next] = (await viewLock(directory, members, clock.now() + COMMAND_TIMEOUT_MS)).contenders;
     if (holder === undefined) {
-      out.write(`Nobody holds ${directory.slice(0, -1)} in etcd v3, nothing to release\n`);
+      say(out, `Nobody holds ${directory.slice(0, -1)} in etcd v3, nothing to release`);
       return 1;
     }
     const known = await readKnownNodes(context.run);
     if (options.dead && !isDead(holder, context)) {
-      out.write(
-        `Nothing released: the holder is no dead process of this host, but ${describeContender(holder, known)}\n`,
+      say(
+        out,
+        `Nothing released: the holder is no dead process of this host, but ${describeContender(holder, known)}`,
       );
       return 1;
     }
-    out.write(holderText(holder, directory, known));
+    out.write(holderText(holder, directory, known, out));
     const question = 'Take the lock away from this holder? CTDB then holds an election';
     const isForced = options.force || options.dead;
     if (!(await confirm({ question, refusal: 'Nothing released', isForced }, context))) return 1;
@@ -44,10 +46,11 @@ export async function run({ options }: Args<'release'>, context: CommandContext)
       interrupted,
     );
     if (!succeeded) return await reportChange(holder, known, lock, context);
-    out.write(
-      `${paint(out, 'green', 'Released')}: deleted ${printable(holder.key)} in revision ${header.revision.toString()}\n`,
+    say(
+      out,
+      `${paint(out, 'green', 'Released')}: deleted ${printable(holder.key)} in revision ${header.revision.toString()}`,
     );
-    if (next !== undefined) out.write(`Next in line: ${describeContender(next, known)}\n`);
+    if (next !== undefined) say(out, `Next in line: ${describeContender(next, known)}`);
     return 0;
   } finally {
     members.close();
@@ -59,8 +62,8 @@ function isDead({ record, isNamedByLease }: Contender, { host }: CommandContext)
   return isNamedByLease && record?.host === host.hostName && host.isDead(record.process);
 }
 
-function holderText(holder: Contender, directory: string, known: readonly KnownNode[]): string {
-  return formatFields([
+function holderText(holder: Contender, directory: string, known: readonly KnownNode[], out: Output): string {
+  return formatFields(out, [
     ['Lock', directory.slice(0, -1)],
     ['Holder', describeContender(holder, known)],
     ...(holder.record === null ? [] : [['Since', printable(holder.record.since)] as const]),
@@ -110,12 +113,13 @@ async function reportChange(
   if (
     contenders.some(({ key, createRevision }) => key === shown.key && createRevision === shown.createRevision)
   ) {
-    err.write(
-      `${paint(err, 'yellow', 'Nothing released')}: its key was written again in the meantime; ${state}\n`,
+    say(
+      err,
+      `${paint(err, 'yellow', 'Nothing released')}: its key was written again in the meantime; ${state}`,
     );
     return 1;
   }
   // Perhaps by this command: a slow member has deleted it, and another one, called after that, finds nothing.
-  out.write(`${paint(out, 'green', 'Gone')}: this holder does not have the lock any more; ${state}\n`);
+  say(out, `${paint(out, 'green', 'Gone')}: this holder does not have the lock any more; ${state}`);
   return 0;
 }

@@ -1,8 +1,10 @@
 /** `status --watch`. */
 import { sleepUntil } from '../../base/clock.ts';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import { DiagnosticError } from '../../base/errors.ts';
+import { formatAdvice } from '../../cli/layout.ts';
 import type { Args } from '../../cli/table.ts';
-import { type CommandContext, type CommandStatus, failureLine } from '../context.ts';
+import { type CommandContext, type CommandStatus, failureLine, sayFailure } from '../context.ts';
 import { readKnownNodes } from '../node-name.ts';
 import { withPnn } from '../../inspect/lock-view.ts';
 import type { Lock } from '../../inspect/lock.ts';
@@ -23,9 +25,11 @@ export async function follow(
   const { clock, host, interrupted, out, run } = context;
   let lastLine: string | undefined;
   let last: CommandStatus = 2;
-  const tell = (line: string, json: object): void => {
+  const tell = (change: string | Diagnostic, json: object): void => {
     const at = new Date(clock.wallNow()).toISOString();
-    out.write(args.options.json ? `${JSON.stringify({ at, ...json })}\n` : `${at}  ${line}\n`);
+    if (args.options.json) out.write(`${JSON.stringify({ at, ...json })}\n`);
+    else if (typeof change === 'string') out.write(formatAdvice(out, `${at}  `, change));
+    else sayFailure(out, `${at}  cannot tell: `, change);
   };
   while (!interrupted.aborted) {
     let fromRevision: bigint | undefined;
@@ -45,7 +49,7 @@ export async function follow(
       if (!(error instanceof DiagnosticError)) throw error;
       const failure = failureLine(error);
       last = 2;
-      if (failure !== lastLine) tell(`cannot tell: ${failure}`, { state: 'unknown', error: failure });
+      if (failure !== lastLine) tell(error, { state: 'unknown', error: failure });
       lastLine = failure;
     }
     if (out.failure !== undefined) return last;

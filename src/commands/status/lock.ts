@@ -1,7 +1,7 @@
 /** What each form of `status` does: it finds and reads the lock, and makes an exit status of it. */
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { type Args, choiceOf, COMMANDS } from '../../cli/table.ts';
-import { type CommandContext, type CommandStatus, failureLine, warnOn } from '../context.ts';
+import { type CommandContext, type CommandStatus, sayFailure, warnOn } from '../context.ts';
 import { withMemberOnly } from '../joined.ts';
 import { type LockView, viewLock } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
@@ -24,6 +24,6 @@ export function readLock(lock: Lock, { clock }: CommandContext): Promise<LockVie
 export const statusOf = ({ contenders }: LockView): CommandStatus => (contenders.length > 0 ? 0 : 1);
 
 export function fail(error: Diagnostic, { err }: CommandContext): CommandStatus {
-  err.write(`${COMMANDS.status.failure}: ${failureLine(error)}\n`);
+  sayFailure(err, `${COMMANDS.status.failure}: `, error);
   return 2;
 }

@@ -1,5 +1,6 @@
 import { clusterIdText } from '../../base/ids.ts';
-import { formatColumns, formatDuration, formatFields, paint, printable } from '../../cli/output.ts';
+import { formatAdvice, formatFields } from '../../cli/layout.ts';
+import { formatColumns, formatDuration, paint, printable } from '../../cli/output.ts';
 import { describeContender } from '../contender.ts';
 import type { CommandContext } from '../context.ts';
 import { isDown } from '../../ctdb/tool/daemon.ts';
@@ -94,7 +95,7 @@ export function statusText(
       ['Key', printable(holder.key)],
     );
   }
-  const text = formatFields([
+  const text = formatFields(out, [
     ...fields,
     ['CTDB', leaderLine(leader, view, node, context)],
     ...nodeFields(node, out),
@@ -107,12 +108,13 @@ export function statusText(
     `revision ${other.createRevision.toString()}`,
     leaseLine(other),
   ]);
-  return `${text}Waiting\n${formatColumns(rows).join('\n')}\n`;
+  const lines = formatColumns(rows).map((line) => formatAdvice(out, '  ', line.trimStart(), 4));
+  return `${text}Waiting\n${lines.join('')}`;
 }
 
 /** What is left to say when etcd does not show the lock. */
 export function unknownText(directory: string, node: NodeView, { out }: CommandContext): string {
-  return formatFields([
+  return formatFields(out, [
     ['Lock', directory.slice(0, -1)],
     ['State', paint(out, 'red', 'unknown')],
     ...nodeFields(node, out),

@@ -1,3 +1,4 @@
+import { type Advice, paste } from '../../base/diagnostic.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { DiagnosticError } from '../../base/errors.ts';
 import type { NamedFile } from './pem.ts';
@@ -30,15 +31,17 @@ function formatOf(
   bytes: Buffer,
   { key, needsKey }: NamedFile,
 ): readonly [name: string, command: string, suffix?: string] | undefined {
-  const intoFile = (command: string): string =>
-    key === 'ca_cert' ? `${command} > OUT` : intoPrivateFile(command);
+  // These two keep all that is in the file, and also one that ca_cert names can have a key.
   // A mark, or a letter with its zero byte.
   if (/^(fffe|feff|00..|..00)$/.test(bytes.toString('hex', 0, 2)))
-    return ['UTF-16 text', intoFile('iconv -f UTF-16 -t UTF-8 IN')];
+    return ['UTF-16 text', intoPrivateFile('iconv -f UTF-16 -t UTF-8 IN')];
   if (bytes.toString('latin1', 0, PEM_IN_BASE64.length) === PEM_IN_BASE64)
-    return ['a PEM file in base64', intoFile('base64 -d IN')];
+    return ['a PEM file in base64', intoPrivateFile('base64 -d IN')];
   const [tag, length = 0] = bytes;
   if (tag !== DER_SEQUENCE) return undefined;
+  // For ca_cert, the others write only certificates.
+  const intoFile = (command: string): string =>
+    key === 'ca_cert' ? `${command} > OUT` : intoPrivateFile(command);
   const content = bytes.subarray(length < 0x80 ? 2 : 2 + (length & 0x7f)).toString('hex');
   // PFX ::= SEQUENCE { version INTEGER (3), ... } (RFC 7292, section 4)
   if (content.startsWith('020103')) {
@@ -53,11 +56,11 @@ function formatOf(
 }
 
 /** The remedy with a command, in which `IN` stands for the file and `OUT` for a new one beside it. */
-export function converted(command: string, path: string, suffix = '.pem'): string {
+export function converted(command: string, path: string, suffix = '.pem'): Advice {
   const filledIn = command.replace(/\b(IN|OUT)\b/g, (place) =>
     shellWord(place === 'IN' ? path : path + suffix),
   );
-  return `convert it, and use the new file: ${filledIn}`;
+  return ['convert it, and use the new file:', paste(filledIn)];
 }
 
 /** @throws {DiagnosticError} for a file that is not PEM */

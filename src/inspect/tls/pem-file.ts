@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import type { Advice } from '../../base/diagnostic.ts';
 import { DiagnosticError, errorText } from '../../base/errors.ts';
 import { readFileInTime } from '../../base/read-file.ts';
 import { converted, refuseOtherFormats } from './file-format.ts';
@@ -27,7 +28,7 @@ const CERTIFICATE = /^(X509 )?CERTIFICATE$/;
 const BESIDE = /(PRIVATE|PUBLIC) KEY$|PARAMETERS$|^X509 CRL$/;
 
 /** What to do with a block that may have been meant as a certificate. */
-function remedyFor(label: string, path: string): string {
+function remedyFor(label: string, path: string): Advice {
   if (label === 'TRUSTED CERTIFICATE') return converted('openssl storeutl -certs -out OUT IN', path);
   if (/^(PKCS|CMS)/.test(label)) return converted('openssl pkcs7 -in IN -print_certs -out OUT', path);
   return label.endsWith('REQUEST')

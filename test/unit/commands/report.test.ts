@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { paste } from '../../../src/base/diagnostic.ts';
 import { runChecks } from '../../../src/commands/check/checklist.ts';
 import { pluginResult } from '../../../src/commands/check/plugin.ts';
 import { problem } from '../../../src/commands/check/finding.ts';
@@ -7,61 +8,40 @@ import { findingLines, reportBrief, reportJson, reportText } from '../../../src/
 import { fillLines } from '../../../src/cli/output.ts';
 import { healthyFacts } from '../../support/facts.ts';
 
-const REMEDY = 'check that etcd runs there';
+const REFUSED = problem(
+  'net-refused',
+  'connection refused',
+  ['start it, or run', paste('ss -l')],
+  'etcd1:2379',
+);
 
 /** What `check` writes about one problem to a terminal of this width, or to a pipe. */
-function written(columns, hasColor = false, { remedy = REMEDY } = {}) {
-  return findingLines([problem('net-refused', 'connection refused by the host', remedy, 'etcd1:2379')], {
-    hasColor,
-    columns,
-  });
-}
+const written = (columns, hasColor = false) =>
+  findingLines([REFUSED], { isTerminal: columns !== undefined, hasColor, columns });
 
-const ONE_LINE =
-  'problem  net         etcd1:2379  connection refused by the host; check that etcd runs there [net-refused]\n';
-
-void describe('a line of check', () => {
-  test('is broken at spaces on a terminal, below the beginning of its text', () => {
-    const indent = ' '.repeat(33);
+void describe('a finding of check', () => {
+  test('has its remedy below its cause on a terminal, and both below the subject on a narrow one', () => {
+    const below = (indent) => `${' '.repeat(indent)}fix: start it, or run\n${' '.repeat(indent)}  ss -l\n`;
     assert.equal(
       written(72),
-      [
-        'problem  net         etcd1:2379  connection refused by the host; check',
-        `${indent}that etcd runs there [net-refused]`,
-        '',
-      ].join('\n'),
+      `problem  net         etcd1:2379  connection refused [net-refused]\n${below(33)}`,
     );
-    for (let columns = 33; columns < 110; columns += 1) {
-      const lines = written(columns).trimEnd().split('\n');
-      assert.ok(lines.every((line) => line.length <= columns));
-      assert.equal(
-        lines
-          .map((line) => line.trim())
-          .join(' ')
-          .replace(/ +/g, ' '),
-        ONE_LINE.trim().replace(/ +/g, ' '),
-      );
-    }
+    assert.equal(
+      written(50),
+      `problem  net         etcd1:2379\n  connection refused [net-refused]\n${below(2)}`,
+    );
   });
 
-  test('is one line for a pipe and for a wide terminal', () => {
-    for (const columns of [undefined, 200, ONE_LINE.length - 1]) assert.equal(written(columns), ONE_LINE);
-  });
+  test('is one line for a pipe', () =>
+    assert.equal(
+      written(),
+      'problem  net         etcd1:2379  connection refused; start it, or run ss -l [net-refused]\n',
+    ));
 
   test('has its identifier dim, wherever the line is broken', () => {
     for (let columns = 33; columns < 110; columns += 1)
-      assert.ok(written(columns, true).endsWith('\u001b[2m[net-refused]\u001b[22m\n'));
+      assert.ok(written(columns, true).includes('\u001b[2m[net-refused]\u001b[22m\n'));
   });
-});
-
-test('a command or the line for ctdb.conf has a line of its own and is not broken', () => {
-  const command = 'etcdctl role grant-permission --prefix=true ROLE readwrite /_locks/_ctdb/FILES/';
-  const text = written(80, false, {
-    remedy: `grant read and write: ${command}, and give the user that role`,
-  });
-  assert.ok(text.includes(`\n${' '.repeat(33)}${command},\n`), text);
-  const line = 'cluster lock = !/usr/libexec/ctdb/ctdb_etcd_lock --name FILES --cluster-id 1f4c0e6a5b3d2c98';
-  assert.ok(written(80, false, { remedy: `set ${line} on every node` }).includes(`${line} on every node\n`));
 });
 
 test('a word that is longer than a line is not broken', () => {
@@ -90,12 +70,14 @@ test('--brief has what needs action, and one line with what the nodes must agree
   assert.match(brief(facts), /^All is well.* \/_locks\/_ctdb\/FILES,.* abc,.* 1\.2\.3\n$/);
   facts.config.watchdog = false;
   assert.match(brief(facts), /^warning .*\[times-watchdog]\n.*1 warning.* abc,.*\n$/);
-  assert.doesNotMatch(brief(facts, { columns: 40 }), /.{41}/);
+  assert.doesNotMatch(brief(facts, { isTerminal: true, columns: 40 }), /.{41}/);
   assert.match(brief({ configFailure: { id: 'conf-key', message: '' } }), /\nNot ready.*unknown.*unknown/);
 });
 
 test('JSON has the cluster ID in hex, and keeps message and remedy apart whatever they contain', () => {
-  const json = JSON.parse(reportJson([problem('conf-refused', 'is "x; y"', 'a; b')], healthyFacts(), '1'));
+  const json = JSON.parse(
+    reportJson([problem('conf-refused', 'is "x; y"', ['a;', paste('b')])], healthyFacts(), '1'),
+  );
   assert.deepEqual(
     [json.cluster_id_hex, json.results[0].text, json.results[0].remedy],
     ['abc', 'is "x; y"', 'a; b'],

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DESCRIBED_KEYS } from '../../../packaging/release/key-texts.ts';
+import { pastesOf } from '../../support/advice.ts';
 import { configErrorOf, configOf } from '../../support/config-text.ts';
 import { PAGES } from '../../support/page-blocks.ts';
 
@@ -77,9 +78,9 @@ for (const [written, lines] of [
   ['srv_domain = _etcd-client._tcp.example.com', ['srv_domain = example.com']],
 ])
   test(`the remedy for ${written} names lines that work`, () => {
-    const proposed = [...configErrorOf(written).remedy.matchAll(/"([^"]+)"/g)].map(([, line]) => line);
+    const proposed = pastesOf(configErrorOf(written).remedy);
     assert.deepEqual(proposed, lines);
-    configOf(['protocol = https', ...proposed].join('\n'));
+    configOf(['protocol = https', ...proposed].join('\n    ')); // pasted with their indentation
   });
 
 test('thousands of unknown keys neither flood the log nor hide what matters', () => {

@@ -3,9 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { adviceText, diagnosticText } from '../../../src/base/diagnostic.ts';
 import { ConfigError } from '../../../src/base/errors.ts';
 import { loadConfig } from '../../../src/config/loader.ts';
 import { ctdbFile } from '../../../src/ctdb/files/paths.ts';
+import { pastesOf } from '../../support/advice.ts';
 import { configErrorOf, configOf, NO_IDENTITY } from '../../support/config-text.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
@@ -87,7 +89,7 @@ test("a member's or a node's name is not proposed as the name of the lock", () =
   for (const key of ['ETCD_NAME', 'name', 'NAME']) {
     const error = configErrorOf(`${key} = node1`);
     assert.equal(error.id, 'conf-key');
-    assert.doesNotMatch(error.message + error.remedy, /netbios_name/);
+    assert.doesNotMatch(diagnosticText(error), /netbios_name/);
   }
 });
 
@@ -121,8 +123,13 @@ test('key, key password and password files are secrets, and a certificate is one
     write('all', `${tls}key = ${key}\nkey_password_file = ${keyPassword}\n${login}`),
   );
   assert.deepEqual(
-    warnings.map(({ remedy }) => /chmod 600 (\S+)/.exec(remedy)?.[1]),
-    [key, keyPassword, password],
+    warnings.flatMap(({ remedy }) => pastesOf(remedy)),
+    [key, keyPassword, password].map((path) => `chmod 600 ${path}`),
+  );
+  // Only a key in a file of its own needs a copy of the certificate too.
+  assert.deepEqual(
+    warnings.map(({ remedy }) => adviceText(remedy).includes('certificate')),
+    [true, false, false],
   );
   assert.deepEqual(await warningsOf(write('both', tls)), ['warn-secret']);
 });
@@ -130,7 +137,7 @@ test('key, key password and password files are secrets, and a certificate is one
 test('the printed chmod closes a secret whose path a shell would expand', async () => {
   const path = write('$(echo a) "R&D\'s"', 'host = a\nusername = u\npassword = hunter2\n', 0o644);
   const [{ remedy }] = (await load(path)).warnings;
-  execFileSync('bash', ['-c', /chmod .*/.exec(remedy)[0]]);
+  execFileSync('bash', ['-c', ...pastesOf(remedy)]);
   assert.deepEqual(await warningsOf(path), []);
 });
 

@@ -1,5 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
+import { paste } from '../../../base/diagnostic.ts';
 import { formatDuration } from '../../../cli/output.ts';
+import { PROGRAM } from '../../../cli/table.ts';
 import type { Probe } from '../../../inspect/endpoint.ts';
 import { faultOf, nameInLine, shortName } from '../../../inspect/tls/certificate.ts';
 import type { Facts } from '../../../inspect/facts.ts';
@@ -77,8 +79,12 @@ export function* memberCertificates({ endpoint, tls }: Probe, wallNowMs: number)
   }
 }
 
-const RENEW =
-  "unless this host's clock is wrong, run ctdb_etcd_lock init --out DIR on the directory of this cluster, then ctdb_etcd_lock join with the new bundle on each node";
+const RENEW = [
+  "unless this host's clock is wrong, run with the directory of this cluster",
+  paste(`${PROGRAM} init --out DIR`),
+  'then on each node, with its new bundle:',
+  paste(`${PROGRAM} join NODE.bundle`),
+];
 
 /** The certificates from `init` are renewed all at once, and none has another that could take its place. */
 export function withRenewalByInit(

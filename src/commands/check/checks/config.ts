@@ -1,4 +1,5 @@
 import { withCharacterNames } from '../../../base/character.ts';
+import { paste } from '../../../base/diagnostic.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import { marginMsOf } from '../../../config/timing.ts';
 import type { Facts } from '../../../inspect/facts.ts';
@@ -32,7 +33,10 @@ export function* checkFile(facts: Facts): Findings {
   for (const one of configNotes) yield finding('note', one, 'config');
   // The helper runs as root and trusts these files, so whoever writes them can take the lock.
   for (const path of writableFiles)
-    yield warning('config-writable', `other users can write "${path}"`, `run chmod go-w ${shellWord(path)}`);
+    yield warning('config-writable', `other users can write "${path}"`, [
+      'run',
+      paste(`chmod go-w ${shellWord(path)}`),
+    ]);
 }
 
 export function* checkTiming({ config, ownMember }: Facts): Findings {
@@ -74,10 +78,11 @@ export function* checkName({ config, name, directory, nameFailure, sambaName, ho
   if (sambaName === undefined || sambaName === name) return;
   yield isInLockString
     ? note('name-differs', `the name in the lock string is "${name}", and testparm prints "${sambaName}"`)
-    : note(
-        'name-samba',
-        `netbios_name is "${name}" and testparm prints "${sambaName}": set the same netbios_name on every node`,
-      );
+    : finding('note', {
+        id: 'name-samba',
+        message: `netbios_name is "${name}" and testparm prints "${sambaName}"`,
+        remedy: 'set the same netbios_name on every node',
+      });
 }
 
 export function* checkRegistry({ smbConfWithRegistry: path }: Facts): Findings {

@@ -1,3 +1,4 @@
+import { paste } from '../../../base/diagnostic.ts';
 import { describeContender } from '../../contender.ts';
 import { isFromPacemaker } from '../../../ctdb/files/conf.ts';
 import { nodeOfHolder } from '../../../ctdb/holder-node.ts';
@@ -24,7 +25,7 @@ export function* checkLeaderTimeout({ ctdb }: Facts): Findings {
     yield warning(
       'ctdb-timeout',
       `"${path}": leader timeout is ${leaderTimeoutS} s, and an answer may take 4 s`,
-      `set leader timeout = ${LEAST_LEADER_TIMEOUT_S} or remove it`,
+      ['remove it, or set', paste(`leader timeout = ${LEAST_LEADER_TIMEOUT_S}`)],
     );
 }
 
@@ -75,17 +76,21 @@ export function* checkDaemon(facts: Facts): Findings {
 function notRunning({ conf, service, lockString }: CtdbFacts, isLockFree: boolean): Finding {
   const state = `not running on this node${isLockFree ? ', and nobody holds the lock that it names' : ''}`;
   if (lockString.kind === 'helper' && isFromPacemaker(conf))
-    return (isLockFree ? problem : warning)(
-      'ctdb-dead',
-      `CTDB is managed by Pacemaker and ${state}`,
-      "see crm_mon -1rf; if a start has failed, repair what CTDB's log names, then run crm_resource --cleanup --resource with the name of CTDB's resource",
-    );
+    return (isLockFree ? problem : warning)('ctdb-dead', `CTDB is managed by Pacemaker and ${state}`, [
+      'see',
+      paste('crm_mon -1rf'),
+      "if a start has failed, repair what CTDB's log names, then run with the name of CTDB's resource:",
+      paste('crm_resource --cleanup --resource NAME'),
+    ]);
   if (service === undefined || lockString.kind !== 'helper' || service.untriedForMs < JUST_SET_UP_MS)
     return note('ctdb-stopped', 'CTDB is not running on this node');
   return (service.isWanted && isLockFree ? problem : warning)(
     'ctdb-dead',
     `CTDB is ${service.isWanted ? 'enabled and ' : ''}${state}`,
-    `${isLockFree ? 'if CTDB runs on another node, first make the cluster lock here the same as ctdb getreclock there; ' : ''}start it, and if it fails or waits, see its log, systemctl status ctdb, and whether the storage is mounted`,
+    [
+      `${isLockFree ? 'if CTDB runs on another node, first make the cluster lock here the same as ctdb getreclock there; ' : ''}start it, and if it fails or waits, see its log, whether the storage is mounted, and`,
+      paste('systemctl status ctdb'),
+    ],
   );
 }
 
@@ -113,7 +118,7 @@ export function* checkLeader(facts: Facts): Findings {
     yield problem(
       'ctdb-leaderless',
       `CTDB has no leader${isFree(facts) ? ', and nobody holds the lock' : ''}`,
-      'run ctdb nodestatus all',
+      ['run', paste('ctdb nodestatus all')],
     );
   const holder = view?.contenders[0];
   if (!holder?.record || ctdb?.leader?.kind !== 'none') return;

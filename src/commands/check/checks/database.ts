@@ -1,3 +1,4 @@
+import { paste } from '../../../base/diagnostic.ts';
 import { EtcdError } from '../../../base/errors.ts';
 import { hexId } from '../../../base/ids.ts';
 import { formatMebibytes } from '../../../cli/output.ts';
@@ -28,7 +29,7 @@ export function* checkAlarms({ alarms }: Facts): Findings {
       yield problem(
         'alarms-raised',
         `${one.alarm} on ${where}`,
-        REMEDIES[one.alarm] ?? 'see etcdctl alarm list',
+        REMEDIES[one.alarm] ?? ['see', paste('etcdctl alarm list')],
       );
     }
   }

@@ -1,3 +1,4 @@
+import { paste } from '../../../base/diagnostic.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import { isRenewalOverdue } from '../../../inspect/lock-view.ts';
 import { sinceRenewalMs } from '../../../lock/contention.ts';
@@ -30,7 +31,7 @@ export function* checkHolder(facts: Facts): Findings {
       yield problem(
         'holder-forever',
         `${key} has no lease, so ${holds ? 'the lock is never released' : 'no node gets the lock after this holder'}`,
-        `run etcdctl del ${shellWord(key)}`,
+        ['run', paste(`etcdctl del ${shellWord(key)}`)],
       );
     else if (record === null)
       yield problem(

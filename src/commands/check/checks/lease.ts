@@ -1,4 +1,5 @@
 /** What the dry run has shown. */
+import { paste } from '../../../base/diagnostic.ts';
 import { formatLatency } from '../../../cli/output.ts';
 import { defaultRefreshMs, marginMsOf, timingOf } from '../../../config/timing.ts';
 import type { Facts } from '../../../inspect/facts.ts';
@@ -45,8 +46,11 @@ export function* checkShortestLease({ config, dryRun }: Facts): Findings {
   const outageMs = electionS * 1_000 + RETRY_MS;
   const toleranceMs = toleranceMsOf(config.ttlMs, config.refreshMs);
   const enoughMs = ttlMsToSurvive(outageMs);
-  const refresh = toleranceMsOf(enoughMs, config.refreshMs) < outageMs ? ' and remove refresh' : '';
-  const remedy = `set lock_ttl = ${Math.max(enoughMs, config.ttlMs) / 1_000}${refresh}, or ask etcd's owner for etcd's default timing`;
+  const refresh = toleranceMsOf(enoughMs, config.refreshMs) < outageMs ? 'remove refresh and ' : '';
+  const remedy = [
+    `ask etcd's owner for etcd's default timing, or ${refresh}set`,
+    paste(`lock_ttl = ${Math.max(enoughMs, config.ttlMs) / 1_000}`),
+  ];
   if (longest.ttlMs > DEFAULT_SHORTEST_LEASE_MS && toleranceMs < outageMs)
     yield warning(
       'election-slow',

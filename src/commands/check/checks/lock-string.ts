@@ -1,5 +1,5 @@
 /** Whether ctdb.conf makes CTDB run this helper, on the inspected lock. */
-import { type Diagnostic, diagnosticText } from '../../../base/diagnostic.ts';
+import { type Advice, type Diagnostic, paste } from '../../../base/diagnostic.ts';
 import { nearest } from '../../../base/nearest.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import { PROGRAM } from '../../../cli/table.ts';
@@ -23,15 +23,17 @@ export function* checkLockString(facts: Facts): Findings {
   const { path, unread, refused, option, lock } = conf;
   const wanted = wantedLockString(facts, ctdb);
   const remedy = howToSet(wanted, ctdb);
-  const change = wanted === undefined ? remedy : `${WITH_ALL_STOPPED}, ${remedy}`;
+  const change = wanted === undefined ? remedy : [`${WITH_ALL_STOPPED},`, remedy];
   // The other nodes may run with the wanted line already, and need no stop then.
-  const repair = wanted === undefined ? remedy : `${LOCK_STRING_CHANGE}; ${remedy}`;
+  const repair = wanted === undefined ? remedy : [`${LOCK_STRING_CHANGE};`, remedy];
   const mistake = mistakeIn(ctdb);
-  if (unread?.why === 'absent') {
-    const line = wanted === undefined ? '' : `; the line for it is cluster lock = ${wanted}`;
-    yield note('ctdb-none', `there is no "${path}": CTDB is not set up on this node${line}`);
-  } else if (unread?.why === 'forbidden')
-    yield note('ctdb-unseen', `cannot read "${path}": ${unread.message}; run check as root`);
+  if (unread?.why === 'absent')
+    yield {
+      ...note('ctdb-none', `there is no "${path}": CTDB is not set up on this node`),
+      remedy: wanted && ['the line for it is', paste(`cluster lock = ${wanted}`)],
+    };
+  else if (unread?.why === 'forbidden')
+    yield { ...note('ctdb-unseen', `cannot read "${path}": ${unread.message}`), remedy: 'run check as root' };
   else if (unread)
     yield warning('ctdb-unknown', `cannot read "${path}": ${unread.message}`, 'repair that file');
   else if (refused)
@@ -72,18 +74,17 @@ function wantedLockString(facts: Facts, { lockString }: CtdbFacts): string | und
   );
 }
 
-function howToSet(wanted: string | undefined, { conf }: CtdbFacts): string {
+function howToSet(wanted: string | undefined, { conf }: CtdbFacts): Advice {
   const { option, lock } = conf;
   if (wanted === undefined) return `fix the problems above, and check prints the line for ${option}`;
   if (isFromPacemaker(conf))
-    return `set the parameter ctdb_recovery_lock of Pacemaker's CTDB resource to ${wanted}`;
-  return lock === ''
-    ? `add to section [cluster], on every node: ${option} = ${wanted}`
-    : `set ${option} = ${wanted} on every node`;
+    return ["set the parameter ctdb_recovery_lock of Pacemaker's CTDB resource to", paste(wanted)];
+  const words = lock === '' ? 'add to section [cluster], on every node:' : 'set on every node:';
+  return [words, paste(`${option} = ${wanted}`)];
 }
 
 /** CTDB reads no lock from ctdb.conf. This is a warning, unless the file seems to set one. */
-function noLock({ conf: { path, text, option }, complaints = [] }: CtdbFacts, remedy: string): Finding {
+function noLock({ conf: { path, text, option }, complaints = [] }: CtdbFacts, remedy: Advice): Finding {
   const without = 'and runs without a cluster lock';
   if (!/^[^#;\n]*(?:(?:cluster|recovery)[\s_]*lock|ctdb_etcd_lock)/im.test(text))
     return warning('ctdb-unset', `"${path}" sets no ${option}, and CTDB would run without one`, remedy);
@@ -91,7 +92,7 @@ function noLock({ conf: { path, text, option }, complaints = [] }: CtdbFacts, re
     return problem(
       'ctdb-mark',
       `"${path}" begins with a byte order mark (U+FEFF): CTDB ignores its first section, ${without}`,
-      `${LOCK_STRING_CHANGE}; run sed -i '1s/^\\xef\\xbb\\xbf//' ${shellWord(path)}`,
+      [`${LOCK_STRING_CHANGE}; run`, paste(`sed -i '1s/^\\xef\\xbb\\xbf//' ${shellWord(path)}`)],
     );
   if (/^\s*(?:\[[^\]\n]*|=.*)$/m.test(text))
     return problem(
@@ -148,7 +149,10 @@ function* program(path: string, { program: kind }: CtdbFacts): Findings {
       `install the package ctdb-etcd-lock, or correct the path of the cluster lock; ${LOCK_STRING_CHANGE}`,
     );
   if (kind === 'notExecutable')
-    yield problem('ctdb-program', `"${path}" cannot be executed`, `run chmod 755 ${shellWord(path)}`);
+    yield problem('ctdb-program', `"${path}" cannot be executed`, [
+      'run',
+      paste(`chmod 755 ${shellWord(path)}`),
+    ]);
   if (kind === 'noBundle')
     yield problem(
       'ctdb-program',
@@ -182,12 +186,15 @@ function* otherConfig(facts: Facts, { conf, otherConfig: other, program }: CtdbF
   } else
     yield problem(
       'ctdb-refused-file',
-      `the helper that CTDB runs would answer 3: ${diagnosticText(other.directory)}`,
-      `correct that, or the ${conf.option} in "${conf.path}"; ${LOCK_STRING_CHANGE}`,
+      `the helper that CTDB runs would answer 3: ${other.directory.message}`,
+      [
+        `${LOCK_STRING_CHANGE}; correct the ${conf.option} in "${conf.path}", or else`,
+        other.directory.remedy ?? 'that file',
+      ],
     );
 }
 
-function* identity(given: Identity, { directory }: Facts, { conf }: CtdbFacts, remedy: string): Findings {
+function* identity(given: Identity, { directory }: Facts, { conf }: CtdbFacts, remedy: Advice): Findings {
   const helper = `"${conf.path}": ${conf.option} is this helper`;
   const price = 'one node that cannot use etcd fails every recovery of the cluster';
   // Of two nodes with one --name and different directories, at least one lacks the default, and is warned.

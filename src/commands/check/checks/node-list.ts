@@ -1,8 +1,10 @@
 /** Whether this ctdbd, its list of nodes and the other nodes agree on who belongs to the cluster. */
+import { paste } from '../../../base/diagnostic.ts';
 import { PROGRAM } from '../../../cli/table.ts';
 import type { CtdbNode } from '../../../ctdb/tool/nodes.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { nodeName } from '../../node-name.ts';
+import { DISABLE_CTDB } from '../../nodes-down.ts';
 import { detail, type Findings, warning } from '../finding.ts';
 import { addressesInUse } from './nodes.ts';
 
@@ -69,7 +71,7 @@ export function* checkCallers(facts: Facts): Findings {
   for (const address of ctdb.refusedCallers.filter((one) => !addressesInUse(facts).includes(one))) {
     const [what, remedy] =
       joined?.state === 'joined' && joined.retired.includes(address)
-        ? ['is retired', `run systemctl disable --now ctdb there, then ${PROGRAM} leave`]
+        ? ['is retired', ['run there:', DISABLE_CTDB, 'then', paste(`${PROGRAM} leave`)]]
         : ['is not among its nodes', 'stop CTDB there; start a new node only after ctdb reloadnodes'];
     yield warning(
       'ctdb-stranger',

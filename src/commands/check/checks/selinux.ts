@@ -1,3 +1,4 @@
+import { paste } from '../../../base/diagnostic.ts';
 import { POLICY_MODULE } from '../../../inspect/selinux.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Findings, note, ok, warning } from '../finding.ts';
@@ -16,7 +17,10 @@ export function* checkSelinux({ selinux }: Facts): Findings {
     );
   if (denial === undefined) return;
   const remedy = isModuleLoaded
-    ? 'if it names a file, run restorecon on it. If not, and the policy module was loaded at that time, report the output of ausearch -m AVC -su ctdbd_t'
+    ? [
+        'if it names a file, run restorecon on it. If not, and the policy module was loaded at that time, report the output of',
+        paste('ausearch -m AVC -su ctdbd_t'),
+      ]
     : `load the policy module ${POLICY_MODULE}`;
   yield warning('selinux-denied', `SELinux refused the helper today: ${denial}`, remedy);
 }

@@ -1,3 +1,4 @@
+import { paste } from '../../../base/diagnostic.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { type Findings, note, warning } from '../finding.ts';
 
@@ -13,7 +14,10 @@ export function* checkCachingShares({ config, ctdb, fenceRisks, fenceReport }: F
     yield warning(
       'samba-ceph-cache',
       `sessions of ${names.join(', ')}${more} keep acknowledged writes in Ceph's client cache, and lose them if the fence stops this node while Ceph is out of reach`,
-      `set client_oc = false under [client] in ${cephConf}; accept this warning if ceph config set has done that`,
+      [
+        `accept this warning if ceph config set has turned that cache off; otherwise set under [client] in ${cephConf}:`,
+        paste('client_oc = false'),
+      ],
     );
   }
   if (unknown === undefined) return;
@@ -24,10 +28,13 @@ export function* checkCachingShares({ config, ctdb, fenceRisks, fenceReport }: F
     ctdb.roles?.some(({ isThisNode, isInactive }) => isThisNode && isInactive) === true;
   const remedy =
     unknown.source === 'testparm'
-      ? 'run testparm -s as root to see why; it cannot read the registry during a recovery'
+      ? [
+          'testparm cannot read the registry during a recovery; to see why it fails, run as root:',
+          paste('testparm -s'),
+        ]
       : 'make that file readable';
   // Such a node cannot read Samba's registry, and has no sessions. Other findings tell its state.
   yield isOutOfService
-    ? note('samba-unknown', `${message}; run check again when this node serves`)
+    ? { ...note('samba-unknown', message), remedy: 'run check again when this node serves' }
     : warning('samba-unknown', message, remedy);
 }

@@ -191,10 +191,10 @@ const ROWS = [
   [
     'warning election-slow, warning lease-raised',
     set({ 'dryRun.shortestLeases.*.ttlMs': 15_000 }),
-    /lock_ttl = 29,/,
+    /lock_ttl = 29$/,
   ],
   // With --election-timeout 5000.
-  ['warning election-slow', set({ 'dryRun.shortestLeases.*.ttlMs': 8_000 }), /lock_ttl = 18,/],
+  ['warning election-slow', set({ 'dryRun.shortestLeases.*.ttlMs': 8_000 }), /lock_ttl = 18$/],
   [
     '',
     set({
@@ -225,7 +225,7 @@ const ROWS = [
   ['problem ctdb-mark', lock('', { 'ctdb.conf.text': '\ufeff[cluster]\ncluster lock = x' })],
   ['problem ctdb-dropped', lock('', { 'ctdb.conf.text': '[cluster\ncluster lock = x' })],
   ['problem ctdb-ignored', lock('', { 'ctdb.conf.text': '[cluster]\ncluster_lock = x' })],
-  ['warning ctdb-identity', lock(`!${HELPER} -vv`), new RegExp(`${LOCK_STRING} -vv `)],
+  ['warning ctdb-identity', lock(`!${HELPER} -vv`), new RegExp(`${LOCK_STRING} -vv$`)],
   ['warning ctdb-identity', lock(`!${HELPER} --name FILES`)],
   ['note ctdb-directory', lock(`!${HELPER} --name FILES --cluster-id abc`), new RegExp(LOCK_STRING)],
   [

@@ -97,7 +97,7 @@ for (const [changes, ids, text = /^/] of [
   [{ risks: UNREADABLE }, 'samba-unknown', /denied(?!.*testparm)/],
 
   [{ report: failed(1, 0) }, ''],
-  [{ report: failed(2, 35_000) }, 'ctdb-recovery-fails', /repair.*stop ctdb.*only if/],
+  [{ report: failed(2, 35_000) }, 'ctdb-recovery-fails', /repair.*only if.*stop ctdb$/],
   [{ report: failed(2, 0), isWithoutEtcd: true }, 'ctdb-recovery-fails', /^(?!.*stop).*repair.*etcd/],
   [{ ctdb: { fenceProgram: { state: 'outdated' } } }, 'fence-outdated', /restart.*read the lock/],
   [{ ctdb: { daemon: { state: 'running', lock: '/file' } } }, 'ctdb-restart', /restart.*read the lock/],

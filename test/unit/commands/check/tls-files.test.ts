@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { diagnosticText } from '../../../../src/base/diagnostic.ts';
 import { loadTls } from '../../../../src/inspect/tls/tls-files.ts';
+import { pastesOf } from '../../../support/advice.ts';
 import { Authority, encryptKey, joinFiles } from '../../../support/certificates.ts';
 import { runChecked, temporaryDirectory } from '../../../support/processes.ts';
 import { NO_TLS_KEYS } from '../../../support/tls-config.ts';
@@ -64,7 +66,7 @@ void describe('the files of TLS', () => {
     ]) {
       const error = await refused(config);
       assert.equal(error.id, id, error.message);
-      assert.doesNotMatch(error.message + error.remedy, /secret|wrong/);
+      assert.doesNotMatch(diagnosticText(error), /secret|wrong/);
     }
   });
 
@@ -112,7 +114,7 @@ void describe('the files of TLS', () => {
       const error = await refused(config);
       assert.equal(error.id, id, error.message);
       assert.ok(error.message.includes(what), error.message);
-      const command = /the new file: (.*)$/.exec(error.remedy)?.[1] ?? '';
+      const [command] = pastesOf(error.remedy);
       await runChecked('sh', ['-c', command.replace('openssl pkcs12', 'openssl pkcs12 -passin pass:')]);
       const made = (await runChecked('sh', ['-c', `printf %s ${OUTPUT.exec(command)[1]}`])).trim();
       await load({ ...config, [name]: made });
@@ -132,8 +134,10 @@ void describe('the files of TLS', () => {
     for (const config of [
       ...[...encoded(key), der, p12].map((keyFile) => ({ ...pair, keyFile })),
       ...[...encoded(cert + key), p12].map((certFile) => ({ certFile })),
+      ...encoded(cert + key).map((path) => ({ caFile: path, certFile: path, keyFile: path })),
     ]) {
-      const [, command, made] = /new file: (.* ([^\s)]+)\)?)$/.exec((await refused(config)).remedy);
+      const [command] = pastesOf((await refused(config)).remedy);
+      const [, made] = / ([^\s)]+)\)?$/.exec(command);
       const paste = () =>
         runChecked('sh', ['-c', `umask 022; ${command.replace(' -in ', ' -passin pass: -in ')}`]);
       writeFileSync(made, 'in use');
@@ -142,7 +146,10 @@ void describe('the files of TLS', () => {
       rmSync(made);
       await paste();
       assert.equal(statSync(made).mode & 0o777, 0o600, command);
-      await load({ ...config, [config.keyFile ? 'keyFile' : 'certFile']: made });
+      const old = config.keyFile ?? config.certFile;
+      await load(
+        Object.fromEntries(Object.entries(config).map(([name, path]) => [name, path === old ? made : path])),
+      );
     }
   });
 
@@ -152,7 +159,7 @@ void describe('the files of TLS', () => {
     const config = { ...pair, keyFile, keyPasswordFile: newFile('keypw\n') };
     const old = await refused(config);
     assert.equal(old.id, 'tls-key-cipher');
-    const command = /new file: (.*)$/.exec(old.remedy)?.[1] ?? '';
+    const [command] = pastesOf(old.remedy);
     await runChecked('sh', ['-c', command.replace(' -in ', ' -passin pass:keypw -passout pass:keypw -in ')]);
     assert.equal(statSync(`${keyFile}.aes`).mode & 0o777, 0o600);
     await load({ ...config, keyFile: `${keyFile}.aes` });
@@ -161,13 +168,13 @@ void describe('the files of TLS', () => {
     await runChecked('ssh-keygen', ['-q', '-t', 'ecdsa', '-N', '', '-f', ssh]);
     const { id, remedy } = await refused({ ...pair, keyFile: ssh });
     assert.equal(id, 'tls-format');
-    await runChecked('sh', ['-c', `${remedy.replace(/^run /, '')} -N '' -P ''`]);
+    await runChecked('sh', ['-c', `${pastesOf(remedy)[0]} -N '' -P ''`]);
     assert.equal((await refused({ ...pair, keyFile: ssh })).id, 'tls-pair');
 
     // That command reports success for such a key, and leaves its format as it is.
     await runChecked('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', `${ssh}-ed`]);
     const edwards = await refused({ ...pair, keyFile: `${ssh}-ed` });
     assert.equal(edwards.id, 'tls-format');
-    assert.doesNotMatch(edwards.remedy, /ssh-keygen -p/);
+    assert.deepEqual(pastesOf(edwards.remedy), []);
   });
 });
