@@ -87,6 +87,13 @@ test('one member may get a new address, and the cluster ID stays; other changes 
   assert.deepEqual([cluster.id, node.address], [old.cluster.id, '10.0.0.11']);
 });
 
+test("an etcd-only member has none of Samba's passwords, so it is not told to retire for a new address", async () => {
+  await init(`${out}.moved`, '--name', 'FILES', ...NODES);
+  const { stdout } = await init(`${out}.moved`, ...NODES.with(2, 'vote=10.0.0.13,etcd-only'));
+  assert.match(stdout, /vote has a new address[^]*--replace/);
+  assert.doesNotMatch(stdout, /retire|password/);
+});
+
 test('a CA or a description that is missing or damaged is not made anew', async () => {
   for (const [name, id] of [
     ['ca-key.pem', 'init-ca'],

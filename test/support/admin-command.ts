@@ -12,10 +12,13 @@ export function runAdmin(args, env) {
   return run(helperProgram(), args, { env: { ...NO_CTDB, ...env } });
 }
 
-/** Runs it on a terminal of its own (script(1)), types `typed`, and resolves to all that the terminal showed. */
-export async function runOnTerminal(args, env, typed) {
+/**
+ * Runs it on a terminal of its own (script(1)), types `typed`, and resolves to all that the terminal showed.
+ * @param columns 0 for a terminal that does not tell its width
+ */
+export async function runOnTerminal(args, env, typed, columns = 0) {
   const command = [helperProgram(), ...args].map((word) => `'${word}'`).join(' ');
-  const child = spawn('script', ['-qefc', command, '/dev/null'], {
+  const child = spawn('script', ['-qefc', `stty cols ${columns}; exec ${command}`, '/dev/null'], {
     env: { ...NO_CTDB, ...env, SHELL: '/bin/sh', TERM: 'xterm' },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
