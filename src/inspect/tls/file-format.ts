@@ -22,9 +22,11 @@ const DER_SEQUENCE = 0x30;
 
 /**
  * Sends the output of `command`, which can have a private key, into a new file with mode 600. A file that exists is
- * refused: it would keep its mode, also with `openssl -out`, and may be in use.
+ * refused: it would keep its mode, also with `openssl -out`, and may be in use. The `chmod` is for a directory with a default
+ * ACL, where the umask does not count (acl(5)).
  */
-export const intoPrivateFile = (command: string): string => `(umask 077; set -C; ${command} > OUT)`;
+export const intoPrivateFile = (command: string): string =>
+  `(umask 077; set -C; { chmod 600 OUT && ${command}; } > OUT)`;
 
 /** The format of bytes that are not PEM, and the command that makes PEM of them; undefined when they may be PEM. */
 function formatOf(
