@@ -13,3 +13,9 @@ export function quote(text: string): string {
   );
   return whole.length - 2 <= LONGEST_QUOTE ? whole : `${whole.slice(0, LONGEST_QUOTE + 1)}..."`;
 }
+
+/**
+ * Characters that a reader cannot see, or that move the cursor or change the direction of writing: control and format
+ * characters, lone surrogates, spaces other than U+0020, and characters that fonts leave blank.
+ */
+export const UNSEEN = /[\p{C}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]|(?! )\p{Zs}/gu;

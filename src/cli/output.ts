@@ -1,5 +1,5 @@
 import { stripVTControlCharacters, styleText } from 'node:util';
-import { quote } from '../base/quote.ts';
+import { quote, UNSEEN } from '../base/quote.ts';
 import type { WriteFailure } from '../base/write-text.ts';
 
 /** Where a command writes its text: a terminal, or a buffer in tests. */
@@ -23,12 +23,6 @@ export function paint(output: Pick<Output, 'hasColor'>, style: Style, text: stri
 }
 
 export const widthOf = (painted: string): number => stripVTControlCharacters(painted).length;
-
-/**
- * Characters that a reader cannot see, or that move the cursor or change the direction of writing: control and format
- * characters, lone surrogates, spaces other than U+0020, and characters that fonts leave blank.
- */
-const UNSEEN = /[\p{C}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]|(?! )\p{Zs}/gu;
 
 /**
  * Escapes text that comes from etcd, so that it cannot move the cursor or change colors on the administrator's
