@@ -208,7 +208,7 @@ async function checkNamedFiles(file: ConfigFile, source: FileContent | undefined
         ? 'copies of key and certificate with mode 600, renew them together'
         : 'a copy with mode 600, renew it with the original';
     file.warn('warn-secret', `other users can read the secret in ${quote(path)}`, [
-      `if another program reads that file too, give the helper ${copy}, and tell that program's owner; otherwise run`,
+      `if another program reads that file too, give the helper ${copy}, and show that program's owner this warning; otherwise run`,
       paste(`chmod 600 ${shellWord(path)}`),
     ]);
   }

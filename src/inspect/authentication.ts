@@ -5,6 +5,8 @@ import { type Diagnostic, paste } from '../base/diagnostic.ts';
 import { commonNameIn } from './tls/certificate.ts';
 import { loadTls } from './tls/tls-files.ts';
 
+const AS_ROOT = "as etcd's root, and with an existing role as ROLE,";
+
 /**
  * Why the member refuses the user of the configuration: that of `username`, or of the client certificate.
  * @param directory that the user must be able to read and write
@@ -27,6 +29,7 @@ export async function explainAuthentication(
         id: 'auth-permission',
         message: `permission denied to user "${username}" on ${directory}`,
         remedy: [
+          AS_ROOT,
           grant,
           'and give the user that role:',
           paste(`etcdctl user grant-role ${shellWord(username)} ROLE`),
@@ -45,7 +48,7 @@ export async function explainAuthentication(
   const [own] = certFile === undefined ? [] : (await loadTls(tls)).ownChain;
   if (certFile === undefined || own === undefined)
     return isDenied
-      ? { id: 'auth-permission', message: `permission denied on ${directory}`, remedy: grant }
+      ? { id: 'auth-permission', message: `permission denied on ${directory}`, remedy: [AS_ROOT, grant] }
       : undefined;
   const name = commonNameIn(own.certificate.subject);
   if (name === undefined)
@@ -66,7 +69,8 @@ export async function explainAuthentication(
     id: 'auth-cn',
     message: `permission denied to "${name}", the CN of cert "${certFile}", on ${directory}`,
     remedy: [
-      'if etcd has no such user, create it:',
+      AS_ROOT,
+      'create the user if etcd has none:',
       paste(`etcdctl user add ${user} --no-password`),
       'give it a role:',
       paste(`etcdctl user grant-role ${user} ROLE`),

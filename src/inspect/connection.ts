@@ -116,7 +116,11 @@ export async function explainConnection(endpoint: Endpoint, tls: TlsConfig): Pro
     const { sent } = at === 'done' ? { sent: [] } : await attempt(endpoint, { rejectUnauthorized: false });
     return sent.length === 0
       ? undefined
-      : { id: 'tls-no-tls', message: 'the member speaks TLS', remedy: ['set', paste('protocol = https')] };
+      : {
+          id: 'tls-no-tls',
+          message: 'the member speaks TLS',
+          remedy: ['put no http:// before the hosts, and set', paste('protocol = https')],
+        };
   }
   return explainTls(endpoint, tls).catch(asDiagnostic); // it throws for a file that cannot be used
 }

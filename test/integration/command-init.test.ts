@@ -81,7 +81,7 @@ test('one member may get a new address, and the cluster ID stays; other changes 
   const old = await bundleOf('fs1');
   assert.match(
     (await init(out, ...NODES.with(0, 'fs1=10.0.0.11'))).stdout,
-    /retire fs1[^]*only if .*--replace[^]*only if .*nodes file[^]*running cluster.*new directory/,
+    /retire fs1[^]*only if .*--replace[^]*only if .*nodes file[^]*running cluster.*new directory[^]*join NODE/,
   );
   const { cluster, node } = await bundleOf('fs1');
   assert.deepEqual([cluster.id, node.address], [old.cluster.id, '10.0.0.11']);

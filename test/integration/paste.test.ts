@@ -61,6 +61,24 @@ void describe('the lock string', () => {
     });
 });
 
+test('release takes away the lock that was checked, and not that of CTDB', async () => {
+  await using etcd = await EtcdCluster.start();
+  await using node = await HelperBase.make({ hosts: etcd.hosts, netbios_name: 'FILES' });
+  await node.hold();
+  const other = join(node.base, 'other file');
+  await writeFile(other, `hosts = ${etcd.hosts}\nnetbios_name = OTHER\n`);
+  const [, lease] = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '300']));
+  await etcd.etcdctl(['put', `--lease=${lease}`, `/_locks/_ctdb/OTHER/${lease}`, 'x']);
+  const { shown } = await runOnTerminal(['check', '-c', other], node.environment, '', 80);
+  const [line] = linesIn(shown, 'ctdb_etcd_lock release');
+  const env = { ...node.environment, PATH: `${dirname(HELPER)}:${node.environment.PATH}` };
+  await runChecked('bash', ['-c', `${line} --force`], { env });
+  assert.deepEqual(
+    (await etcd.keys('/_locks/')).map(({ key }) => dirname(key)),
+    ['/_locks/_ctdb/FILES'],
+  );
+});
+
 void describe('with TLS', () => {
   let authority;
   const etcd = EtcdCluster.forSuite(async () => {
@@ -86,11 +104,13 @@ void describe('with TLS', () => {
       };
       const { certFile, keyFile } = await authority.issue();
       const parts = await Promise.all([certFile, authority.certFile, keyFile].map((one) => readFile(one)));
-      const path = join(node.base, "Ann's key, and more");
+      const path = join(node.base, "Ann's\u00a0key, and more");
+      // With this, the umask does not count.
+      await runChecked('setfacl', ['--default', '--modify', 'u:nobody:r,o::r', node.base]);
       await writeFile(path, encode(parts.join('')), { mode: 0o600 });
       await use(path);
       const [line] = await offered(node, 'tls-format', '(umask');
-      await runChecked('bash', ['-ec', `umask 022\n${line}`]);
+      await runChecked('bash', ['-ec', `umask 022\n${line}`], { env: { ...process.env, LC_ALL: 'C.UTF-8' } });
       assert.equal((await stat(`${path}.pem`)).mode & 0o777, 0o600);
       await use(`${path}.pem`);
       await assertGone(node, 'tls-format', 'permission-ok');

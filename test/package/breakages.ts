@@ -12,8 +12,7 @@ async function type({ site, node }, command) {
 
 /** `run COMMAND`, to the letter: etcdctl where etcd's administrator is, everything else on the node. */
 const run = async (remedy, hand) => {
-  const [, command] =
-    /^(?:(?:.*; otherwise )?run |grant read and write: )(.*?)(?: ; .*)?$/.exec(remedy) ?? [];
+  const [, command] = /(?:\brun |grant read and write: )(.*?)(?: ; .*)?$/.exec(remedy) ?? [];
   assert.ok(command !== undefined, remedy);
   // The one word that check cannot know.
   const typed = command.replace(' ROLE ', ' ctdb ');

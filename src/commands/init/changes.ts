@@ -59,7 +59,7 @@ function forbiddenChange(before: Outline, after: Outline): string | undefined {
 export function checkChange(before: Outline, after: Outline): void {
   const message = forbiddenChange(before, after);
   const remedy = [
-    'use a new directory for a new cluster, or start from the list',
+    'unless you want a new cluster in a new directory, start from this list of nodes:',
     paste(before.nodes.map(nodeText).join(' ')),
   ];
   if (message !== undefined) throw new SetupError('init-changed', message, remedy);
@@ -74,7 +74,7 @@ function stepsFor(node: Node, old: Node | undefined): Advice[] {
           ...(old.runsCtdb ? [[`if ${name} still runs, first stop CTDB there:`, DISABLE_CTDB]] : []),
           `run join on all remaining nodes${old.runsEtcd ? `: the first removes the member of ${name}` : ''}`,
           [
-            `the certificates of ${name} stay valid, so then erase its disk, or run there:`,
+            `the certificates of ${name} stay valid, so after that erase its disk, or run there:`,
             paste(`${PROGRAM} leave`),
           ],
         ];
@@ -91,7 +91,10 @@ function stepsFor(node: Node, old: Node | undefined): Advice[] {
   if (!node.runsEtcd || old?.runsEtcd === true) return [];
   return [
     `${name} is a new member: join it first, then the other nodes`,
-    ['the holder of the lock uses the new member only after', paste(`${PROGRAM} handover`)],
+    [
+      'once all have joined, the holder of the lock uses the new member only after',
+      paste(`${PROGRAM} handover`),
+    ],
   ];
 }
 

@@ -73,8 +73,9 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
         'Open',
         `TCP port ${CLIENT_PORT} from all nodes to the etcd members, ${PEER_PORT} between the members, ${CTDB_PORT} between the CTDB nodes`,
       ],
-      ['Next', ['copy each bundle to its node, and run there:', paste(`${PROGRAM} join NODE.bundle`)]],
+      // Some of these are conditions of the next line.
       ...stepsAfter(earlier.cluster ?? cluster, cluster).map((step) => ['Note', step] as const),
+      ['Next', ['copy each bundle to its node, and run there:', paste(`${PROGRAM} join NODE.bundle`)]],
     ]),
   );
   const message = quorumWeakness(cluster);

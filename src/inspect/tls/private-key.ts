@@ -23,7 +23,7 @@ export function readPrivateKey(
       // ssh-keygen of OpenSSH 9.2 reports success for an Ed25519 key, and keeps its format.
       Buffer.from(body, 'base64').includes('ssh-ed25519')
         ? 'make a new key with openssl, and a certificate for it'
-        : ['run', paste(`ssh-keygen -p -m PKCS8 -f ${shellWord(path)}`)],
+        : ['convert it in place:', paste(`ssh-keygen -p -m PKCS8 -f ${shellWord(path)}`)],
     );
   const isEncrypted = label === 'ENCRYPTED PRIVATE KEY' || /^Proc-Type:\s*4,\s*ENCRYPTED/m.test(body);
   if (isEncrypted && password === undefined)

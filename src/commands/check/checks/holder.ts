@@ -1,6 +1,8 @@
-import { paste } from '../../../base/diagnostic.ts';
+import { type Paste, paste } from '../../../base/diagnostic.ts';
 import { shellWord } from '../../../base/shell-word.ts';
-import { isRenewalOverdue } from '../../../inspect/lock-view.ts';
+import { PROGRAM } from '../../../cli/table.ts';
+import type { Config } from '../../../config/config.ts';
+import { isRenewalOverdue, type LockView } from '../../../inspect/lock-view.ts';
 import { sinceRenewalMs } from '../../../lock/contention.ts';
 import { describeContender } from '../../contender.ts';
 import { WITH_ALL_STOPPED } from '../../nodes-down.ts';
@@ -10,6 +12,12 @@ import { type Finding, type Findings, finding, ok, problem, warning } from '../f
 /** A helper that asked now would get the lock: it also gives way to Samba's Python helper. */
 export const isFree = ({ view, pythonLock }: Facts): boolean =>
   view?.contenders.length === 0 && pythonLock?.id !== 'warn-python';
+
+/** Without its options, `release` would take CTDB's lock away, whichever one was checked. */
+const releaseCommand = ({ file }: Config, { directory }: LockView): Paste =>
+  paste(
+    `${PROGRAM} release${file === undefined ? '' : ` -c ${shellWord(file)}`} --directory ${shellWord(directory)}`,
+  );
 
 export function* checkHolder(facts: Facts): Findings {
   const { config, view, ownMember, knownNodes } = facts;
@@ -31,13 +39,15 @@ export function* checkHolder(facts: Facts): Findings {
       yield problem(
         'holder-forever',
         `${key} has no lease, so ${holds ? 'the lock is never released' : 'no node gets the lock after this holder'}`,
-        ['run', paste(`etcdctl del ${shellWord(key)}`)],
+        ['where etcdctl reaches this etcd, run', paste(`etcdctl del ${shellWord(key)}`)],
       );
     else if (record === null)
       yield problem(
         'holder-foreign',
         `the lock is ${holds ? 'held' : 'wanted'} by ${describeContender(contender)}: no node can become leader while that program holds it`,
-        `stop that program${holds ? ', or run ctdb_etcd_lock release' : ''}`,
+        holds && ownMember === undefined
+          ? ['stop that program, or run', releaseCommand(config, view)]
+          : 'stop that program',
       );
   }
 }
