@@ -1,4 +1,4 @@
-import { constants } from 'node:fs';
+import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, stat } from 'node:fs/promises';
 import { systemReason } from './errors.ts';
 
@@ -26,28 +26,53 @@ export class FileError extends Error {
 // due 4 s after the start.
 const LIMIT_MS = 1_500;
 
-// A file that hangs keeps one thread busy, however often it is asked for.
-const running = new Map<string, Promise<FileContent>>();
+/** Gives up on a file system that does not answer. A file that hangs keeps one thread busy, however often it is asked for. */
+async function inTime<T>(running: Map<string, Promise<T>>, path: string, ask: () => Promise<T>): Promise<T> {
+  const { promise: late, reject } = Promise.withResolvers<never>();
+  const timer = setTimeout(() => {
+    const what = `its file system did not answer within ${LIMIT_MS / 1_000} s`;
+    reject(new FileError('hung', what));
+  }, LIMIT_MS);
+  const asking = running.get(path) ?? ask().finally(() => running.delete(path));
+  running.set(path, asking);
+  asking.catch(() => undefined); // too late to matter when the time is up
+  try {
+    return await Promise.race([asking, late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+const reads = new Map<string, Promise<FileContent>>();
+const stats = new Map<string, Promise<Stats>>();
 
 /**
  * Reads a regular file of at most `largestBytes`. A thread of the runtime reads it, so a file system that hangs (NFS, FUSE)
  * does not stop this process.
  * @throws {FileError} also when the file system does not answer within 1.5 s
  */
-export async function readFileInTime(path: string, largestBytes: number): Promise<FileContent> {
-  const { promise: late, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(() => {
-    const what = `its file system did not answer within ${LIMIT_MS / 1_000} s`;
-    reject(new FileError('hung', what));
-  }, LIMIT_MS);
-  const reading = running.get(path) ?? read(path, largestBytes).finally(() => running.delete(path));
-  running.set(path, reading);
-  reading.catch(() => undefined); // too late to matter when the time is up
-  try {
-    return await Promise.race([reading, late]);
-  } finally {
-    clearTimeout(timer);
-  }
+export const readFileInTime = (path: string, largestBytes: number): Promise<FileContent> =>
+  inTime(reads, path, () => read(path, largestBytes));
+
+/**
+ * The same for stat(2), of a file of any kind.
+ * @throws {FileError}
+ */
+export const statInTime = (path: string): Promise<Stats> =>
+  inTime(stats, path, () => stat(path).catch((error: unknown) => fail(path, error)));
+
+async function fail(path: string, error: unknown): Promise<never> {
+  if (error instanceof FileError) throw error;
+  const { code, reason } = systemReason(error);
+  if (code !== 'ENOENT') throw new FileError(code === 'EACCES' ? 'forbidden' : 'kind', reason);
+  const isLink = await lstat(path).then(
+    (link) => link.isSymbolicLink(),
+    () => false,
+  );
+  // A link shows that somebody meant a file to be there.
+  throw isLink
+    ? new FileError('kind', 'it is a symbolic link to nothing')
+    : new FileError('absent', 'there is no such file');
 }
 
 async function read(path: string, largestBytes: number): Promise<FileContent> {
@@ -64,17 +89,7 @@ async function read(path: string, largestBytes: number): Promise<FileContent> {
     if (bytes.length > largestBytes) throw new FileError('kind', `it is larger than ${largestBytes} bytes`);
     return { bytes, mode: mode & 0o777, groupId: gid };
   } catch (error) {
-    if (error instanceof FileError) throw error;
-    const { code, reason } = systemReason(error);
-    if (code !== 'ENOENT') throw new FileError(code === 'EACCES' ? 'forbidden' : 'kind', reason);
-    const isLink = await lstat(path).then(
-      (link) => link.isSymbolicLink(),
-      () => false,
-    );
-    // A link shows that somebody meant a file to be there.
-    throw isLink
-      ? new FileError('kind', 'it is a symbolic link to nothing')
-      : new FileError('absent', 'there is no such file');
+    return await fail(path, error);
   } finally {
     await file?.close();
   }
