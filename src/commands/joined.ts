@@ -9,6 +9,7 @@ import { ctdbFile } from '../ctdb/files/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
 import { FILES } from '../setup/layout.ts';
 import { readIfPresent } from '../setup/plan.ts';
+import { isOwnAddress } from '../setup/reach.ts';
 import type { CommandContext } from './context.ts';
 
 /**
@@ -20,10 +21,17 @@ export async function joinedCluster(): Promise<Cluster | undefined> {
 }
 
 /**
- * The node whose member this machine runs.
- * @throws {SetupError} when the member's settings cannot be read
+ * The node that this machine is. The address decides, as it does for `join`, because files can be lost or copied.
+ * Without that address, the member's settings do.
+ * @throws {SetupError} when those cannot be read
  */
-export async function ownMemberOf(cluster: Cluster): Promise<Node | undefined> {
+export async function ownNodeOf(cluster: Cluster): Promise<Node | undefined> {
+  try {
+    const node = cluster.nodes.find(({ address, isRetired }) => !isRetired && isOwnAddress(address));
+    if (node !== undefined) return node;
+  } catch {
+    // A monitor's sandbox without netlink.
+  }
   const own = /^ETCD_NAME=(.*)/m.exec((await readIfPresent(FILES.settings))?.toString() ?? '')?.[1];
   return membersOf(cluster).find(({ name }) => name === own);
 }
@@ -44,10 +52,10 @@ export async function withMemberOnly(
   context: CommandContext,
   configFile: string | undefined,
 ): Promise<CommandContext> {
-  if (configFile !== undefined || !existsSync(FILES.settings)) return context;
+  if (configFile !== undefined || !existsSync(FILES.installed)) return context;
   if (await isConfigured(ctdbFile(context.env, 'etcd'))) return context;
   const cluster = await joinedCluster();
-  const node = cluster && (await ownMemberOf(cluster));
+  const node = cluster && (await ownNodeOf(cluster));
   if (cluster === undefined || node?.runsCtdb !== false) return context;
   const keys = {
     hosts: membersOf(cluster).map(clientUrl).join(', '),

@@ -32,6 +32,9 @@ export interface LoadedConfig {
 // In bytes. A file with every key and a comment for each has 8 KiB.
 const LARGEST_CONFIG_BYTES = 65_536;
 
+// `join` creates it for root alone, so a group is there because a site has chosen it, as for its monitoring.
+const CERT_OF_JOIN = '/etc/ctdb-etcd/client.pem';
+
 // An administrator who sets one of these keys expects encryption.
 const TLS_KEYS = ['cert', 'ca_cert', 'server_name'] as const;
 const FILE_KEYS = ['ca_cert', 'cert', 'key', 'key_password_file', 'password_file'] as const;
@@ -197,7 +200,7 @@ async function checkNamedFiles(file: ConfigFile, source: FileContent | undefined
     });
     // A certificate file holds a secret only when it also holds the private key.
     const isSecret = key !== 'ca_cert' && (key !== 'cert' || !file.has('key'));
-    return isSecret && isOpen(content) ? [path] : [];
+    return isSecret && isOpen(path === CERT_OF_JOIN ? { ...content, groupId: 0 } : content) ? [path] : [];
   };
   const open = source !== undefined && file.has('password') && isOpen(source) ? [file.path] : [];
   const named = await Promise.all(FILE_KEYS.map(check));

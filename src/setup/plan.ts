@@ -1,12 +1,12 @@
-import { constants, existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
-import { access, link, realpath, stat } from 'node:fs/promises';
+import { constants, existsSync, lstatSync, readdirSync, realpathSync, type Stats } from 'node:fs';
+import { access, link, realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunCommand } from '../base/command.ts';
 import type { Advice, Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
-import { type FileContent, FileError, readFileInTime } from '../base/read-file.ts';
+import { FileError, readFileInTime, statInTime } from '../base/read-file.ts';
 import { say } from '../cli/layout.ts';
 import { type Output, printable } from '../cli/output.ts';
 import { utf8Of } from '../config/text-file.ts';
@@ -20,11 +20,8 @@ export interface Step {
 }
 
 export interface FileOptions {
-  /** Only root and the user `reader` may read the file. Other files keep their owner, mode and ACL. */
-  readonly isSecret?: boolean;
-  readonly reader?: string;
-  /** The reader runs, and has the group with which it was started, also after groupmod(8). So the file keeps any group but root. */
-  readonly isInUse?: boolean;
+  /** Only root and that group may read the file. Other files keep their owner, mode and ACL. */
+  readonly secret?: { readonly groupOf: (() => Promise<number>) | undefined };
   /** The step lists the lines that go and come, as this function shows them. */
   readonly show?: (line: string) => string;
   readonly hasBackup?: boolean;
@@ -55,30 +52,38 @@ export async function patiently<T>(read: () => Promise<T>, isSlow: (result: T) =
 }
 
 /**
- * The content of a file; undefined only when there certainly is none. A link that leads nowhere, to the file or to one of its
+ * What `ask` finds of a file; undefined only when there certainly is none. A link that leads nowhere, to the file or to one of its
  * directories, stands for a file on a file system that is not mounted.
  * @throws {SetupError}
  */
-export async function readIfPresent(path: string): Promise<Buffer | undefined> {
+async function ifPresent<T>(path: string, ask: () => Promise<T>): Promise<T | undefined> {
   const unreadable = (why: string): SetupError =>
     new SetupError(
       'setup-file',
       `cannot read ${quote(path)}: ${why}`,
       'mount its file system or correct the path, and repeat the command',
     );
-  const read = (): Promise<FileContent | FileError> =>
-    readFileInTime(path, LARGEST_FILE_BYTES).catch((error: unknown) => {
+  const read = (): Promise<T | FileError> =>
+    ask().catch((error: unknown) => {
       if (error instanceof FileError) return error;
       throw error;
     });
   const result = await patiently(read, (one) => one instanceof FileError && one.why === 'hung');
-  if (!(result instanceof FileError)) return result.bytes;
+  if (!(result instanceof FileError)) return result;
   if (result.why !== 'absent') throw unreadable(result.message);
   for (let parent = dirname(path); !existsSync(parent); parent = dirname(parent))
     if (lstatSync(parent, { throwIfNoEntry: false }) !== undefined)
       throw unreadable(`${quote(parent)} is a symbolic link to nothing`);
   return undefined;
 }
+
+/** @throws {SetupError} */
+export const readIfPresent = (path: string): Promise<Buffer | undefined> =>
+  ifPresent(path, async () => (await readFileInTime(path, LARGEST_FILE_BYTES)).bytes);
+
+/** @throws {SetupError} */
+export const statIfPresent = (path: string): Promise<Stats | undefined> =>
+  ifPresent(path, () => statInTime(path));
 
 /** The numbers of the backups of a file, the highest first. */
 function backupNumbersOf(path: string): number[] {
@@ -176,7 +181,7 @@ export class Plan {
   async addFile(
     name: string,
     content: string | Buffer,
-    { isSecret = false, reader, isInUse = false, show, hasBackup = true }: FileOptions = {},
+    { secret, show, hasBackup = true }: FileOptions = {},
   ): Promise<boolean> {
     const before = await this.read(name);
     if (before?.equals(Buffer.from(content)) === true) return false;
@@ -201,11 +206,9 @@ export class Plan {
       // Not every file system has hard links.
       if (before !== undefined && hasBackup)
         await link(path, backup).catch(() => writeAtomically(backup, before, likeOld));
-      if (before !== undefined && !isSecret) return writeAtomically(path, content, likeOld);
-      // The user may be one that an earlier step creates.
-      let gid = reader === undefined ? 0 : Number(await mustRun(this.#run, 'id', '-g', reader));
-      if (isInUse && before !== undefined) gid = (await stat(path)).gid || gid;
-      const mode = isSecret ? (reader === undefined ? 0o600 : 0o640) : 0o644;
+      if (before !== undefined && secret === undefined) return writeAtomically(path, content, likeOld);
+      const gid = (await secret?.groupOf?.()) ?? 0;
+      const mode = secret === undefined ? 0o644 : gid === 0 ? 0o600 : 0o640;
       return writeAtomically(path, content, { mode, owner: { uid: 0, gid } });
     };
     const text =

@@ -11,6 +11,8 @@ export interface UnitState {
   readonly hasRestarted: boolean;
   readonly isEnabled: boolean;
   readonly isMasked: boolean;
+  /** 0 while no process runs. */
+  readonly pid: number;
 }
 
 /** @throws {SetupError} */
@@ -31,7 +33,7 @@ export async function readUnit(run: RunCommand, service: string): Promise<UnitSt
     run,
     'systemctl',
     'show',
-    '--property=ActiveState,UnitFileState,NRestarts',
+    '--property=ActiveState,UnitFileState,NRestarts,MainPID',
     service,
   );
   return {
@@ -40,5 +42,6 @@ export async function readUnit(run: RunCommand, service: string): Promise<UnitSt
     hasRestarted: /^(?:NRestarts=[1-9]|ActiveState=activating)/m.test(text),
     isEnabled: /^UnitFileState=enabled$/m.test(text),
     isMasked: /^UnitFileState=masked/m.test(text),
+    pid: Number(/^MainPID=(\d+)/m.exec(text)?.[1] ?? 0),
   };
 }

@@ -117,6 +117,18 @@ describe('after join', { skip: lacks('sandbox') }, () => {
     assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
   });
 
+  test('a disk that runs out of inodes is a warning, and one that counts none is not', async () => {
+    using node = await loneMember('inodes');
+    await node.run(`mkdir /run/wal; echo ETCD_WAL_DIR=/run/wal >/etc/ctdb-etcd/local.env
+      mount -t tmpfs -o size=1G,nr_inodes=0 tmpfs /run/wal`);
+    assert.equal(await node.run("stat -f -c '%d of %c' /run/wal"), '0 of 0\n');
+    assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
+    await node.run('mount -t tmpfs -o size=1G,nr_inodes=200 tmpfs /run/wal');
+    assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
+    await node.run('touch /run/wal/{1..199}');
+    await assertAtRisk(node, /^\/run\/wal .*inodes/);
+  });
+
   test('check exits with a warning while the disk of the log hangs', NEEDS_FUSE, async () => {
     using node = await loneMember('hang');
     await node.run('mkdir /run/wal; echo ETCD_WAL_DIR=/run/wal >/etc/ctdb-etcd/local.env');
@@ -129,14 +141,14 @@ describe('after join', { skip: lacks('sandbox') }, () => {
   test("without root, check notes that it cannot see the member's disk, and still misses its program", async () => {
     using node = await loneMember('user');
     await node.run(
-      'chmod 644 /etc/ctdb/etcd /etc/ctdb-etcd/client.pem; chmod 700 /var/lib/ctdb-etcd; mv /run/bin /run/aside',
+      'setfacl -m u:65534:r /etc/ctdb/etcd /etc/ctdb-etcd/client.pem; chmod 700 /var/lib/ctdb-etcd; mv /run/bin /run/aside',
     );
     await node.run('install /usr/libexec/ctdb/ctdb_etcd_lock $(which systemctl) /run');
     const user = 'PATH=/run:$PATH setpriv --reuid=65534 --regid=65534 --clear-groups';
     const { results } = JSON.parse((await node.try(`cd /; ${user} /run/ctdb_etcd_lock check --json`)).stdout);
     const found = results.filter(({ id }) => id === 'joined-at-risk');
     assert.deepEqual(labels(found), ['warning joined-at-risk', 'note joined-at-risk']);
-    assert.match(found[1].text, /\/var\/lib\/ctdb-etcd.* root/);
+    assert.match(`${found[1].text} ${found[1].remedy}`, /\/var\/lib\/ctdb-etcd.* root/);
   });
 
   test('a member with the settings of 1.6.0 is outdated until its restart, not only until join', async () => {

@@ -44,7 +44,10 @@ async function gather(
   const system = await withMemberOnly(context, options.config).catch(asDiagnostic);
   if (system instanceof DiagnosticError) Object.assign(facts, { configFailure: system });
   else await gatherFacts(facts, choiceOf(options), system, how);
-  if (facts.config?.tls.certFile === FILES.client) facts.joined ??= await inspectJoined(context, facts);
+  // A configuration that names a lost file is refused as a whole.
+  const hasLostFile = options.config === undefined && facts.configFailure?.id === 'conf-file';
+  if (hasLostFile || facts.config?.tls.certFile === FILES.client)
+    facts.joined ??= await inspectJoined(context, facts);
   await naming;
 }
 

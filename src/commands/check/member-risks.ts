@@ -5,7 +5,7 @@
 import type { CommandOutcome, RunCommand } from '../../base/command.ts';
 import { asDiagnostic, DiagnosticError, errorText } from '../../base/errors.ts';
 import { outputOf } from '../../ctdb/tool/run.ts';
-import type { MemberRisk } from '../../inspect/joined.ts';
+import type { JoinedRisk } from '../../inspect/joined.ts';
 import { FILES } from '../../setup/layout.ts';
 import { findDataPlace } from '../../setup/member-data.ts';
 import { readIfPresent } from '../../setup/plan.ts';
@@ -14,6 +14,8 @@ import { findConflict } from '../../setup/settings-conflict.ts';
 const TIMEOUT_MS = 3_000;
 // etcd reserves each file of its log as a whole, with 64 MB, and exits if it cannot. The rest is time to make room.
 const LEAST_FREE_MB = 256;
+// It keeps about 15 files, and creates each new one before it removes an old one.
+const LEAST_FREE_INODES = 100;
 
 /**
  * @param program the etcd that the unit runs; undefined without a unit
@@ -23,7 +25,7 @@ export async function findRisks(
   run: RunCommand,
   program: string | undefined,
   standard: string,
-): Promise<MemberRisk[]> {
+): Promise<JoinedRisk[]> {
   const risks = await Promise.all([programRisk(run, program), diskRisk(run, standard), settingsRisk()]);
   return risks.filter((risk) => risk !== undefined);
 }
@@ -34,8 +36,8 @@ function whyFailed(outcome: CommandOutcome): string {
   return outcome.kind === 'exited' ? errorText(outcome.stderr.replace(/.*: /s, '')) : outcome.kind;
 }
 
-async function programRisk(run: RunCommand, program: string | undefined): Promise<MemberRisk | undefined> {
-  if (program === undefined) return { message: `${FILES.unit} starts no etcd`, remedy: 'run join again' };
+async function programRisk(run: RunCommand, program: string | undefined): Promise<JoinedRisk | undefined> {
+  if (program === undefined) return undefined; // the unit is missing or outdated
   const outcome = await run('stat', ['--dereference', '--format=%A', program], TIMEOUT_MS);
   const mode = outputOf(outcome);
   if (mode?.endsWith('x') === true) return undefined;
@@ -49,7 +51,7 @@ async function programRisk(run: RunCommand, program: string | undefined): Promis
 }
 
 /** With any release of etcd: the one that is installed can be later than the one that runs. */
-async function settingsRisk(): Promise<MemberRisk | undefined> {
+async function settingsRisk(): Promise<JoinedRisk | undefined> {
   const found = await findConflict((await readIfPresent(FILES.settings))?.toString() ?? '').catch(
     asDiagnostic,
   );
@@ -58,17 +60,17 @@ async function settingsRisk(): Promise<MemberRisk | undefined> {
 }
 
 /** Data and log are on one disk as a rule, so one message is enough. */
-async function diskRisk(run: RunCommand, standard: string): Promise<MemberRisk | undefined> {
+async function diskRisk(run: RunCommand, standard: string): Promise<JoinedRisk | undefined> {
   const place = await findDataPlace(standard).catch(asDiagnostic);
   if (place instanceof DiagnosticError) return { message: place.message, remedy: place.remedy };
   const [data, wal] = await Promise.all([spaceRisk(run, place.data), spaceRisk(run, place.wal)]);
   return data ?? wal;
 }
 
-async function spaceRisk(run: RunCommand, directory: string): Promise<MemberRisk | undefined> {
+async function spaceRisk(run: RunCommand, directory: string): Promise<JoinedRisk | undefined> {
   // %a leaves out the blocks that are kept for root, which the member is not.
-  const outcome = await run('stat', ['--file-system', '--format=%a %S', directory], TIMEOUT_MS);
-  const [blocks, blockBytes] = outputOf(outcome)?.split(' ').map(Number) ?? [];
+  const outcome = await run('stat', ['--file-system', '--format=%a %S %c %d', directory], TIMEOUT_MS);
+  const [blocks, blockBytes, inodes = 0, freeInodes = 0] = outputOf(outcome)?.split(' ').map(Number) ?? [];
   if (blocks === undefined || blockBytes === undefined)
     return {
       message: `cannot tell the free space of the member's ${directory}: ${whyFailed(outcome)}`,
@@ -76,9 +78,15 @@ async function spaceRisk(run: RunCommand, directory: string): Promise<MemberRisk
       // Only root and the member may enter its directories.
       needsRoot: outcome.kind === 'exited' && process.getuid?.() !== 0,
     };
-  if (blocks * blockBytes >= LEAST_FREE_MB * 1e6) return undefined;
+  if (blocks * blockBytes < LEAST_FREE_MB * 1e6)
+    return {
+      message: `${directory} has less than ${LEAST_FREE_MB} MB of free space, and the member exits when there is none`,
+      remedy: 'make room on that disk',
+    };
+  // A file system without a fixed number of inodes, such as btrfs, reports 0 of 0.
+  if (inodes === 0 || freeInodes >= LEAST_FREE_INODES) return undefined;
   return {
-    message: `${directory} has less than ${LEAST_FREE_MB} MB of free space, and the member exits when there is none`,
-    remedy: 'make room on that disk',
+    message: `${directory} has fewer than ${LEAST_FREE_INODES} free inodes, and the member exits when there are none`,
+    remedy: 'remove files from that disk, but none of the member',
   };
 }

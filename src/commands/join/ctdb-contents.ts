@@ -2,7 +2,7 @@
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
-import type { Cluster, Node } from '../../bundle/cluster.ts';
+import type { Cluster } from '../../bundle/cluster.ts';
 import { ConfigFile } from '../../config/file.ts';
 import { helperConfigPath, parseLockString } from '../../ctdb/files/lock-string.ts';
 import { ctdbFile, type Environment } from '../../ctdb/files/paths.ts';
@@ -16,17 +16,9 @@ import {
   LEGACY_TUNABLES,
 } from '../../setup/ctdb-files.ts';
 import { edit, type Journal, undo } from '../../setup/journal.ts';
-import { HEADER } from '../../setup/layout.ts';
 import { type Plan, readIfPresent } from '../../setup/plan.ts';
 import { linesSetting } from '../../setup/settings.ts';
 import { readAsCtdbConf, readAsTunables, unreadableTunables } from './preview.ts';
-
-export const addressDropIn = ({ address }: Node): string => `${HEADER}
-# ctdbd exits if the address of the node is not there yet, and network-online.target does not wait for every address.
-[Service]
-ExecStartPre=/bin/sh -c 'until ip -o address show to ${address} -tentative | grep -q .; do sleep 1; done'
-TimeoutStartSec=10min
-`;
 
 /** What the content of each file depends on. */
 export interface Situation {

@@ -10,7 +10,6 @@ import type { ConfigFile } from '../../config/file.ts';
 import { defaultRefreshMs } from '../../config/timing.ts';
 import { isFromPacemaker } from '../../ctdb/files/conf.ts';
 import { askCtdbConfig } from '../../ctdb/files/ctdb-config.ts';
-import { DROP_IN_FILES } from '../../ctdb/files/drop-in.ts';
 import { lockStringOf } from '../../ctdb/files/lock-string.ts';
 import { ctdbFile } from '../../ctdb/files/paths.ts';
 import { PROFILES } from '../../ctdb/profiles.ts';
@@ -20,19 +19,13 @@ import { longestVisibleRefreshMs } from '../../fence/timing.ts';
 import { insisting, mustReadCtdbConf, readRunningLock } from '../../setup/ask-ctdb.ts';
 import { EDITED_FILES, type EditedFile, HELPER, namesCluster } from '../../setup/ctdb-files.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { ADDRESS_DROP_IN, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
+import { dropInsOf } from '../../setup/node-files.ts';
 import type { Plan } from '../../setup/plan.ts';
-import { planOldHandoverUnit, planWholeFile } from '../../setup/whole-files.ts';
+import { planOldHandoverUnit } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
 import { ONCE_ETCD_WORKS } from '../nodes-down.ts';
-import {
-  addressDropIn,
-  ctdbConfOf,
-  fenceConfigOf,
-  helperConfigOf,
-  type Situation,
-  tunablesOf,
-} from './ctdb-contents.ts';
+import { ctdbConfOf, fenceConfigOf, helperConfigOf, type Situation, tunablesOf } from './ctdb-contents.ts';
+import { planFiles } from './files.ts';
 import { adviseLateNode, planNodesFile } from './nodes-file.ts';
 import { readAsCtdbConf, readAsTunables } from './preview.ts';
 
@@ -93,9 +86,7 @@ export async function planCtdbNode(
   ];
   await addFile('etcd', config);
 
-  const units = { ...DROP_IN_FILES, [ADDRESS_DROP_IN]: addressDropIn(node) };
-  for (const [name, text] of Object.entries(units))
-    await planWholeFile(plan, journal, `${SYSTEMD_DIRECTORY}/${name}`, text);
+  await planFiles(plan, journal, dropInsOf(bundle), bundle);
   await planOldHandoverUnit(plan, journal, run);
   // Last, because Debian enables ctdb.service, and only the lack of this file keeps it from starting without a lock.
   await planNodesFile(plan, journal, bundle, installed, { run, env });

@@ -6,27 +6,26 @@ import { parseLockString } from '../../ctdb/files/lock-string.ts';
 import { readRunningLock } from '../../setup/ask-ctdb.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { FILES } from '../../setup/layout.ts';
-import { etcdctlText } from '../../setup/member-files.ts';
+import { commonFilesOf } from '../../setup/node-files.ts';
 import type { Plan } from '../../setup/plan.ts';
-import { planWholeFile } from '../../setup/whole-files.ts';
+import { planFiles } from './files.ts';
 
 /** Keys for another etcd may be those of the running lock, whose helper reads them anew for each connection. */
 export async function planKeys(
   plan: Plan,
   journal: Journal,
-  { ca, client, cluster, node }: Bundle,
+  bundle: Bundle,
   isPreparing: boolean,
   run: RunCommand,
 ): Promise<void> {
+  const { ca, cluster, node } = bundle;
   const [oldCa, oldClient] = [await plan.read(FILES.ca), await plan.read(FILES.client)];
   const isForeign = oldCa === undefined ? oldClient !== undefined : !oldCa.includes(ca);
   // Without a member, nothing needs the new keys before the downtime.
   if (isForeign && isPreparing && !node.runsEtcd) return;
   // Otherwise the plan for CTDB's files refuses every other lock.
   if (isForeign && (isPreparing || !node.runsCtdb)) await refuseRunningHelper(run);
-  await planWholeFile(plan, journal, FILES.ca, ca);
-  await planWholeFile(plan, journal, FILES.client, client, { isSecret: true });
-  await planWholeFile(plan, journal, FILES.etcdctl, etcdctlText(cluster));
+  await planFiles(plan, journal, commonFilesOf(cluster), bundle);
 }
 
 async function refuseRunningHelper(run: RunCommand): Promise<void> {

@@ -1,10 +1,11 @@
 /** The node's etcd member. A running member is never restarted: another one may be down, and the quorum would go. */
+import type { RunCommand } from '../../base/command.ts';
 import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
-import { outputOf } from '../../ctdb/tool/run.ts';
+import { insisting } from '../../setup/ask-ctdb.ts';
 import { writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
@@ -15,21 +16,22 @@ import {
   hasBeenMember,
   hasLog,
 } from '../../setup/member-data.ts';
-import { bootstrapText, closedBootstrapText, settingsText, unitText } from '../../setup/member-files.ts';
+import { bootstrapText, closedBootstrapText, settingsText } from '../../setup/member-files.ts';
+import { findUser, type MemberUser, NO_WINBIND } from '../../setup/member-user.ts';
 import { mustRun } from '../../setup/must-run.ts';
+import { filesOf, memberFilesOf } from '../../setup/node-files.ts';
 import type { Plan } from '../../setup/plan.ts';
 import { findConflict } from '../../setup/settings-conflict.ts';
 import { readUnit } from '../../setup/systemd.ts';
 import { noteWholeFile, planWholeFile } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
 import { findEtcd } from './etcd-program.ts';
+import { memberGroupOf, planFiles, planMemberAccess } from './files.ts';
 import { surveyOthers } from './live-cluster.ts';
 import { refuseCrashingMember, start } from './member-process.ts';
 import { isStillLearner, planMembership, promote, refuseOtherCluster } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
 import { refuseOutdatedList } from './succession.ts';
-
-const COMMAND_TIMEOUT_MS = 10_000;
 
 /** @param installed this cluster as of the last complete `join` */
 export async function planMember(
@@ -80,24 +82,13 @@ export async function planMember(
       message: 'the member has its data, so it is not replaced',
       remedy: ['if that data is damaged, first run', discardCommand(place)],
     });
-  if (outputOf(await run('id', [SERVICE], COMMAND_TIMEOUT_MS)) === undefined)
-    plan.addCommand(
-      'useradd',
-      '--system',
-      '--user-group',
-      '-d',
-      STATE_DIRECTORY,
-      '-s',
-      '/sbin/nologin',
-      SERVICE,
-    );
-  // etcd reads this file for each connection, so a renewal needs no restart.
-  const access = { isSecret: true, reader: SERVICE, isInUse: unit.isActive };
-  await planWholeFile(plan, journal, FILES.member, bundle.member, access);
-  const changes = [
-    await planWholeFile(plan, journal, FILES.settings, settingsText(bundle, program)),
-    await planWholeFile(plan, journal, FILES.unit, unitText(program)),
-  ];
+  const user = await findUser(insisting(run), unit.pid);
+  planUser(plan, user, run);
+  const files = memberFilesOf(bundle, program);
+  const changed = await planFiles(plan, journal, files, bundle, memberGroupOf(user, run));
+  await planMemberAccess(plan, filesOf(bundle, program), user, insisting(run));
+  // Those steps may be all that a member lacks which keeps exiting.
+  const isUnmended = options['dry-run'] && plan.steps.length > 0;
   if (isNew || !unit.isRunning || !unit.isEnabled) {
     const apply = (): Promise<void> => start(bundle, place.wal, context);
     plan.steps.push({ text: `enable and start ${SERVICE}.service`, apply });
@@ -117,8 +108,22 @@ export async function planMember(
       text: 'promote the learner, once it has caught up',
       apply: () => promote(bundle, context),
     });
-  if (!isNew && !isLearner && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
+  if (!isNew && !isLearner && !isUnmended && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
     plan.checks.push(() => refuseCrashingMember(bundle, place, context));
-  if (!isNew && unit.isActive && changes.includes(true))
+  if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember))
     plan.next.push(['while all other members are healthy, run', paste(`systemctl restart ${SERVICE}`)]);
+}
+
+/** A site can have lost either of user and group. At its next start, the unit hands the member's files to their new numbers. */
+function planUser(plan: Plan, { uid, gid }: MemberUser, run: RunCommand): void {
+  const add = (...words: string[]): void => {
+    plan.steps.push({
+      text: `run ${words.join(' ')}`,
+      apply: () => mustRun(run, 'env', NO_WINBIND, ...words),
+    });
+  };
+  const group = gid === undefined ? ['--user-group'] : ['-g', SERVICE];
+  if (uid === undefined)
+    add('useradd', '--system', ...group, '-d', STATE_DIRECTORY, '-s', '/sbin/nologin', SERVICE);
+  else if (gid === undefined) add('groupadd', '--system', SERVICE);
 }

@@ -3,17 +3,15 @@ import { existsSync } from 'node:fs';
 import { chown, readFile, realpath, rename } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { CLIENT_PORT } from '../../bundle/cluster.ts';
-import { outputOf } from '../../ctdb/tool/run.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
 import { onPath, syncDirectory } from '../../setup/files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { asidePrefixOf, findDataPlace, partsOf, variableIn } from '../../setup/member-data.ts';
+import { findEntry } from '../../setup/member-user.ts';
 import { type Plan, readIfPresent } from '../../setup/plan.ts';
 import { isOwnAddress, listMembers } from '../../setup/reach.ts';
 import { readUnit } from '../../setup/systemd.ts';
 import type { CommandContext } from '../context.ts';
-
-const COMMAND_TIMEOUT_MS = 10_000;
 
 const textOf = async (path: string): Promise<string> => (await readIfPresent(path))?.toString() ?? '';
 
@@ -43,8 +41,8 @@ export async function planMember(plan: Plan, { run, clock }: CommandContext): Pr
   // The user owns the directories that the site has made for the data.
   if (isMoved) return;
   // A user with another home is not the one that `join` made.
-  const entry = outputOf(await insisting(run)('getent', ['passwd', SERVICE], COMMAND_TIMEOUT_MS));
-  if (entry?.split(':')[5] === STATE_DIRECTORY) plan.addCommand('userdel', SERVICE);
+  if ((await findEntry(insisting(run), 'passwd'))?.[5] === STATE_DIRECTORY)
+    plan.addCommand('userdel', SERVICE);
 }
 
 /** A mount point cannot be renamed, and one further down would bring the data back with the next boot. */

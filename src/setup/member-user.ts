@@ -1,0 +1,59 @@
+/** The member's user and group. The unit finds each by its name, and a member that runs keeps the numbers of its start. */
+import { readFileSync } from 'node:fs';
+import type { RunCommand } from '../base/command.ts';
+import { SERVICE } from './layout.ts';
+import { failureOf } from './must-run.ts';
+
+export interface Ids {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+export interface MemberUser {
+  /** Those of the next start. Each is undefined if the name services do not have it. */
+  readonly uid: number | undefined;
+  readonly gid: number | undefined;
+  readonly running: Ids | undefined;
+}
+
+/** For env(1), as in the unit: winbindd can wait for CTDB, and CTDB for the member. */
+export const NO_WINBIND = '_NO_WINBINDD=1';
+
+const TIMEOUT_MS = 3_000;
+// getent(1)
+const NOT_FOUND = 2;
+
+/**
+ * The fields of the member's entry; undefined if there is none.
+ * @throws {SetupError} when the name services do not say
+ */
+export async function findEntry(
+  run: RunCommand,
+  database: 'passwd' | 'group',
+): Promise<string[] | undefined> {
+  const words = ['getent', database, SERVICE] as const;
+  const outcome = await run('env', [NO_WINBIND, ...words], TIMEOUT_MS);
+  if (outcome.kind === 'exited' && outcome.code === 0) return outcome.stdout.split(':');
+  if (outcome.kind === 'exited' && outcome.code === NOT_FOUND) return undefined;
+  throw failureOf(words, outcome);
+}
+
+/**
+ * @param pid that of the member; 0 if none runs
+ * @throws {SetupError}
+ */
+export async function findUser(run: RunCommand, pid: number): Promise<MemberUser> {
+  const [user, group] = await Promise.all([findEntry(run, 'passwd'), findEntry(run, 'group')]);
+  return { uid: user && Number(user[2]), gid: group && Number(group[2]), running: idsOf(pid) };
+}
+
+/** Undefined for a process that has exited, and for one that is still root, as before setpriv has done its work. */
+function idsOf(pid: number): Ids | undefined {
+  try {
+    const [, uid, gid] =
+      /^Uid:\t(\d+).*\nGid:\t(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? [];
+    return Number(uid) > 0 ? { uid: Number(uid), gid: Number(gid) } : undefined;
+  } catch {
+    return undefined;
+  }
+}

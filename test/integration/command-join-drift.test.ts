@@ -1,0 +1,216 @@
+// `check` and `join` on a node that has drifted from what `join` installed. test/systemd/drift.test.ts has a member without
+// privileges, and restarts the machines.
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
+import { makeSite } from '../support/join-network.ts';
+import { DONE, WOULD } from '../support/join-sandbox.ts';
+import { lacks } from '../support/namespaces.ts';
+import { RELEASE_1_10_1 } from '../support/previous-release.ts';
+
+const KEYS = '/etc/ctdb-etcd';
+const DROP_INS = '/etc/systemd/system/ctdb.service.d';
+const ROLES = {
+  'with CTDB and a member': ['fs1=10.0.0.1'],
+  'without a member': ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2'],
+  'without CTDB': ['fs1=10.0.0.1,etcd-only', 'fs2=10.0.0.2,ctdb-only'],
+};
+const AS_MEMBER = 'setpriv --reuid=ctdb-etcd --regid=ctdb-etcd --clear-groups';
+const AS_NOBODY = 'setpriv --reuid=65534 --regid=65534 --clear-groups';
+
+async function joined(list = ROLES['with CTDB and a member'], release = undefined) {
+  const site = await makeSite();
+  await site.init(...list);
+  const node = await site.addLoneNode();
+  await node.run(release ? node.join.replace('ctdb_etcd_lock', shellWord(await release.build())) : node.join);
+  if (!list[0].includes('ctdb-only')) await node.untilServing();
+  return { ...node, renew: () => site.init(), [Symbol.dispose]: site[Symbol.dispose] };
+}
+
+/** What `check` says about the set-up and its secrets, as lines of verdict, identifier and text. */
+async function findings(node, command = 'ctdb_etcd_lock') {
+  const { results } = JSON.parse((await node.try(`${command} check --json`)).stdout);
+  return results
+    .filter(({ id }) => /^(joined|setup|warn)-/.test(id))
+    .map(({ verdict, id, text }) => `${verdict} ${id} ${text}`);
+}
+
+/** Asserts that there is one finding: a warning that the event script only logs. */
+async function assertWarned(node, says, command) {
+  const found = await findings(node, command);
+  assert.equal(found.length, 1, found.join('\n'));
+  assert.match(found[0], /^warning joined-(at-risk|outdated) [^[]*$/);
+  assert.match(found[0], says);
+}
+
+/** `check` warns, `--dry-run` announces the steps, `join` takes them, and nothing is left. */
+async function assertMended(node, says) {
+  await assertWarned(node, says);
+  const files = await node.files();
+  const announced = (await node.run(`${node.join} --dry-run`)).match(new RegExp(`^${WOULD} .*`, 'gm'));
+  assert.equal(await node.files(), files);
+  assert.ok((await node.run(node.join)).startsWith(announced.join('\n').replaceAll(WOULD, DONE)));
+  assert.deepEqual(await findings(node), []);
+  assert.match(await node.run(node.join), /^Nothing to change/);
+}
+
+const standIn = (node, name, body) =>
+  node.run(`printf '#!/bin/sh\\n%s\\n' ${shellWord(body)} >/run/bin/${name}; chmod +x /run/bin/${name}`);
+
+describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, () => {
+  for (const [role, list] of Object.entries(ROLES)) {
+    test(`${role} is told of each file that join has written and that is gone`, async () => {
+      using node = await joined(list);
+      assert.deepEqual(await findings(node), []);
+      const lost = Object.keys(JSON.parse(await node.run(`cat ${KEYS}/journal.json`)).wholeFiles);
+      await node.run(`rm ${lost.join(' ')}`);
+      const [found] = await findings(node);
+      for (const path of lost) assert.ok(found.includes(path), `${path}: ${found}`);
+      await assertMended(node, /^warning joined-at-risk/);
+    });
+
+    test(`${role} is not one that 1.10.1 has set up`, { skip: RELEASE_1_10_1.lacking }, async () => {
+      using node = await joined(list, RELEASE_1_10_1);
+      assert.deepEqual(await findings(node), []);
+    });
+  }
+
+  test("has another node's drop-in or settings until join", async () => {
+    using node = await joined(ROLES['without a member']);
+    await node.run(`sed -i s/10.0.0.1/10.0.0.2/ ${DROP_INS}/wait-for-address.conf`);
+    await assertMended(node, /outdated .*wait-for-address\.conf$/);
+
+    using member = await joined(['fs1=10.0.0.1', 'fs2=10.0.0.2,ctdb-only']);
+    await member.run(`sed -i s/fs1/fs2/ ${KEYS}/etcd.env ${KEYS}/bootstrap.env`);
+    await assertMended(member, /outdated .*etcd\.env.*bootstrap\.env$/);
+  });
+
+  test('keeps a masked drop-in through join and leave, and leave takes back all that a repair has written', async () => {
+    using node = await joined();
+    await node.run(`ln -sf /dev/null ${DROP_INS}/handover.conf`);
+    assert.deepEqual(await findings(node), []);
+    await node.run(`rm ${DROP_INS}/wait-for-address.conf`);
+    await assertMended(node, /wait-for-address\.conf$/);
+    await node.run('ctdb_etcd_lock leave --force');
+    assert.equal(
+      await node.run(`find /etc/systemd/system /etc/ctdb-* ! -type d -printf '%f %l' || true`),
+      'handover.conf /dev/null',
+    );
+  });
+
+  test('gets only a logged warning for a drop-in that cannot be read', async () => {
+    using node = await joined(ROLES['without a member']);
+    await node.run(`ln -sf nowhere ${DROP_INS}/wait-for-address.conf`);
+    await assertWarned(node, /wait-for-address\.conf.*link/);
+  });
+
+  test('hides its keys, their backups and the journal after a restore with mode 644', async () => {
+    using node = await joined();
+    await node.renew();
+    await node.run(`${node.join}; cd ${KEYS}; echo own >client.pem.~9~; chown root:root *; chmod 644 *`);
+    await node.renew();
+    await assertMended(
+      node,
+      /client\.pem, .*client\.pem\.~1~, .*journal\.json, .*member\.pem, .*member\.pem\.~1~$/,
+    );
+    assert.equal(
+      await node.run(`cd ${KEYS}; ${AS_NOBODY} find {client,member,journal}* -readable`),
+      'client.pem.~9~\n',
+    );
+    await node.run(`${AS_MEMBER} cat ${KEYS}/member.pem`);
+  });
+
+  test("keeps a site's group and ACL on client.pem through a repair and a renewal, without an alarm", async () => {
+    using node = await joined();
+    await node.run(
+      `cd ${KEYS}; chgrp users client.pem; chmod 640 client.pem; setfacl -m u:daemon:r client.pem`,
+    );
+    const rights = () => node.run(`getfacl -p ${KEYS}/client.pem`);
+    const chosen = await rights();
+    assert.deepEqual(await findings(node), []);
+    assert.doesNotMatch((await node.try('ctdb_etcd_lock status')).stderr, /warn-secret/);
+    await node.run(`chmod o+r ${KEYS}/client.pem`);
+    assert.match((await node.try('ctdb_etcd_lock status')).stderr, /warn-secret/);
+    await assertMended(node, /client\.pem$/);
+    await node.renew();
+    assert.match(await node.run(node.join), /update \S+client\.pem/);
+    assert.equal(await rights(), chosen);
+  });
+
+  test('gives the member what it needs of a closed directory, and no more', async () => {
+    using node = await joined();
+    await node.run(`chmod -R go= ${KEYS}`);
+    await assertMended(node, /ctdb-etcd, .*ca\.pem, .*member\.pem$/);
+    assert.equal(
+      await node.run(`cd ${KEYS}; stat -c %a . ca.pem member.pem client.pem etcd.env`),
+      '701\n604\n640\n600\n600\n',
+    );
+    await node.run(`${AS_MEMBER} cat ${KEYS}/ca.pem ${KEYS}/member.pem`);
+  });
+
+  test("may let the member in by a group, an ACL or a link, and is told when the site's own way is closed", async () => {
+    using node = await joined();
+    for (const choice of [
+      `chgrp ctdb-etcd ${KEYS}; chmod 750 ${KEYS}`,
+      `chgrp root ${KEYS}; chmod 700 ${KEYS}; setfacl -m u:ctdb-etcd:x ${KEYS}`,
+      `mkdir /etc/safe; mv ${KEYS}/member.pem /etc/safe; ln -s ../safe/member.pem ${KEYS}`,
+    ]) {
+      await node.run(choice);
+      assert.deepEqual(await findings(node), [], choice);
+      assert.match(await node.run(node.join), /^Nothing to change/);
+    }
+    await node.run('chmod 700 /etc/safe');
+    await assertWarned(node, /member\.pem$/);
+    assert.match((await node.try(node.join)).stderr, /member\.pem.*\[joined-at-risk\]/);
+    assert.equal(await node.run('stat -c %a /etc/safe'), '700\n');
+  });
+
+  test('gets back its user, its group, or both', async () => {
+    using node = await joined();
+    for (const [files, says] of [
+      ['/etc/passwd', /no user ctdb-etcd/],
+      ['/etc/group', /no group ctdb-etcd/],
+      ['/etc/passwd /etc/group', /no user and no group ctdb-etcd/],
+    ]) {
+      await node.run(`sed -i /^ctdb-etcd:/d ${files}`);
+      await assertMended(node, says);
+      await node.run(`${AS_MEMBER} true`);
+    }
+  });
+
+  test('is not taken for one without its user when the name service fails or hangs', async () => {
+    using node = await joined();
+    const files = await node.files();
+    await standIn(node, 'getent', 'echo "$_NO_WINBINDD" >/run/asked; exit 1');
+    await assertWarned(node, /cannot tell .*ctdb-etcd/);
+    const { status, stderr } = await node.try(node.join);
+    assert.match(`${status} ${stderr}`, /^2 .*getent.*\[setup-program\]/);
+    assert.equal(await node.files(), files);
+    assert.equal(await node.run('cat /run/asked'), '1\n');
+    await standIn(node, 'getent', 'exec sleep infinity');
+    await assertWarned(node, /cannot tell .*ctdb-etcd/);
+  });
+
+  test('without root, gets notes for what only root can find out', async () => {
+    using node = await joined();
+    await node.run(`install /usr/libexec/ctdb/ctdb_etcd_lock $(which systemctl ctdb ctdb-config) /run
+      setfacl -m u:65534:r /etc/ctdb/etcd ${KEYS}/client.pem; chmod 700 ${KEYS}; setfacl -m u:ctdb-etcd:x,u:65534:x ${KEYS}`);
+    const user = `cd /; PATH=/run:$PATH ${AS_NOBODY} /run/ctdb_etcd_lock`;
+    const found = await findings(node, user);
+    assert.match(found.join('\n'), /whether the member can read/);
+    for (const one of found) assert.match(one, /^note /);
+    await node.run(`chmod o+r ${KEYS}/member.pem; rm ${DROP_INS}/handover.conf`);
+    assert.match(
+      (await findings(node, user)).join('\n'),
+      /^warning .*handover\.conf$[^]*^warning .*member\.pem$/m,
+    );
+  });
+
+  for (const [role, list] of Object.entries(ROLES))
+    test(`${role} is warned of a purged CTDB only if it has joined with one`, async () => {
+      using node = await joined(list);
+      await node.run('rm -f /run/stand-ins/ctdb* /etc/ctdb/{ctdb.*,nodes}');
+      if (role === 'without CTDB') assert.deepEqual(await findings(node), []);
+      else await assertWarned(node, /CTDB is not installed/);
+    });
+});
