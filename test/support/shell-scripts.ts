@@ -1,8 +1,9 @@
-// Finds the shell scripts that the product ships. No list names them, so a new one is found too.
+// Finds the shell scripts that the product ships, and the blocks of its pages. No list names them, so a new one is found too.
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
+import { manPage, PAGES as MAN_PAGES } from '../../packaging/release/man-pages.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -117,4 +118,41 @@ export function shippedScripts() {
         throw new Error(`${path}: ${error.message}`, { cause: error });
       }
     });
+}
+
+/** The blocks of shell in a page of Markdown, each as `{ line, text }`. One in a list loses the list's indent. */
+export const inMarkdown = (page) =>
+  [...page.matchAll(/^( *)```(?:sh|bash|shell)\b.*\n([^]*?)^\1```/gm)].map(
+    ({ 1: indent, 2: block, index }) => ({
+      line: lineAt(page, index) + 1,
+      text: block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''),
+    }),
+  );
+
+/** Where commands have a prompt, the other lines are their output. */
+const withoutPrompts = (text) => (text.startsWith('# ') ? text.replaceAll(/^# (.*)|^.+/gm, '$1') : text);
+
+/** The displays of a manual page that begin with a command. mdoc does not tell them from settings or output. */
+export const inManPage = (page) =>
+  [...page.matchAll(/(?<=^\.Bd -literal.*\n)[^]*?(?=^\.Ed)|(?<=^\.Dl ).*/gm)]
+    .map(({ 0: display, index }) => ({
+      line: lineAt(page, index),
+      text: display
+        .replaceAll('\\-', '-')
+        .replaceAll('\\(aq', "'")
+        .replaceAll('\\&', '')
+        .replaceAll('\\e', '\\'),
+    }))
+    .filter(({ text }) => /^(# \S+ |ctdb\w* |etcdctl |onnode |systemctl )/.test(text))
+    .map(({ line, text }) => ({ line, text: withoutPrompts(text) }));
+
+/** What a reader pastes into a shell, each as `{ path, line, text }`. A manual page's lines are those of the finished page. */
+export function blocksOfPages() {
+  const withPath = (path, blocks) => blocks.map((block) => ({ path, ...block }));
+  return [
+    ...globSync(['*.md', '{docs,packaging}/**/*.md'], { cwd: CHECKOUT }).flatMap((path) =>
+      withPath(path, inMarkdown(readFileSync(join(CHECKOUT, path), 'utf8'))),
+    ),
+    ...MAN_PAGES.flatMap((page) => withPath(page, inManPage(manPage(page, 0)))),
+  ];
 }
