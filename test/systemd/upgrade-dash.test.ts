@@ -1,0 +1,77 @@
+// "Upgrade" and "Upgrade etcd" of docs/jobs.md, given to /bin/sh as Ansible does. The nodes' private addresses are IPv6.
+import assert from 'node:assert/strict';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { etcdProgram } from '../support/etcd-programs.ts';
+import { pageBlock } from '../support/page-blocks.ts';
+import { runChecked, temporaryDirectory } from '../support/processes.ts';
+import { firstLoggedAtMs } from './machine.ts';
+import { setUp, Site, typeIn } from './site.ts';
+import { Writer } from './writer.ts';
+
+const LIST = ['fs1=fd00::1', 'fs2=fd00::2', 'fs3=fd00::3'];
+// CTDB gives an event script 30 s.
+const SLOW_START = `printf '#!/bin/sh\\n[ $1 != startup ] || sleep 25\\n' |
+  install /dev/stdin /etc/ctdb/events/legacy/45.slow.script`;
+
+let site, writer;
+
+/** Clients keep the IPv4 network. */
+function useIPv6(node) {
+  node.address = node.address.replace('10.0.0.', 'fd00::');
+  return node.run(`ip address add ${node.address}/64 dev eth0 nodad`);
+}
+
+/** The block's output goes to a file, so that the command returns without any job that dash has left in the background. */
+function underDash(node, block) {
+  writeFileSync(join(node.root, 'root/block'), block);
+  return typeIn(node, 'dash block >output 2>&1 || { cat output; false; }\n');
+}
+
+before(async () => {
+  // So that a mount below a machine's root appears in the running machine.
+  await runChecked('mount', ['--make-shared', '/run']);
+  site = await Site.create('bookworm', 3, await temporaryDirectory('storage'));
+  await setUp(site, LIST, useIPv6);
+  await site.nodes[0].until('ctdb nodestatus all');
+  for (const { root } of site.nodes)
+    cpSync(join(site.admin.root, 'root/cluster-keys'), join(root, 'root/cluster-keys'), { recursive: true });
+  writer = await Writer.start(site);
+});
+after(() => site.destroyAll());
+
+test('two nodes always serve during an upgrade, although a start takes 25 s', async (t) => {
+  for (const node of site.nodes) await node.run(SLOW_START);
+  const startMs = Date.now();
+  await writer.during(t, () => underDash(site.nodes[1], pageBlock('sh upgrade')));
+
+  let backMs = startMs;
+  for (const node of site.nodes) {
+    const outMs = await firstLoggedAtMs([node], /^Stopping ctdb\.service/, startMs);
+    assert.ok(
+      outMs > backMs,
+      `${node.name} has stopped ${backMs - outMs} ms before the previous node served`,
+    );
+    backMs = await firstLoggedAtMs([node], /node re-enabled/, outMs);
+    assert.ok(backMs - outMs > 25_000, 'the start is slow');
+    const [out, back] = [outMs, backMs].map((ms) => Math.round((ms - startMs) / 1_000));
+    t.diagnostic(`${node.name} is out from ${out} to ${back} s`);
+  }
+});
+
+test('the members run an etcd from /usr/local/bin afterwards, with the lock kept', async () => {
+  const old = await site.state();
+  const countNewer = async (node) =>
+    (await node.until('ctdb_etcd_lock status')).match(/ running +3\.5\./g)?.length ?? 0;
+  for (const [index, node] of site.nodes.entries()) {
+    node.receive(etcdProgram('3.5-trixie', 'etcd'));
+    await node.run('install etcd /usr/local/bin');
+    await underDash(node, pageBlock('sh upgrade-etcd').replace('fs1', `cluster-keys/${node.name}`));
+    await node.until(pageBlock('sh endpoint'));
+    assert.equal(await countNewer(node), index + 1);
+  }
+  assert.deepEqual(await site.state(), old);
+});
+
+test('no record is lost', (t) => writer.finish(t));
