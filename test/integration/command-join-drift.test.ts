@@ -85,6 +85,14 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     await assertMended(member, /outdated .*etcd\.env.*bootstrap\.env$/);
   });
 
+  test("is told to restart a CTDB that already waits for another node's address", async () => {
+    using node = await joined(ROLES['without a member']);
+    const repair = `sed -i s/10.0.0.1/10.0.0.2/ ${DROP_INS}/wait-for-address.conf; ${node.join}`;
+    assert.doesNotMatch(await node.run(repair), /restart ctdb/);
+    // The unit is under way, but there is no ctdbd.
+    assert.match(await node.run(`touch /run/ctdb.pid; ${repair}`), /restart ctdb/);
+  });
+
   test('keeps a masked drop-in through join and leave, and leave takes back all that a repair has written', async () => {
     using node = await joined();
     await node.run(`ln -sf /dev/null ${DROP_INS}/handover.conf`);

@@ -21,6 +21,7 @@ import { EDITED_FILES, type EditedFile, HELPER, namesCluster } from '../../setup
 import type { Journal } from '../../setup/journal.ts';
 import { dropInsOf } from '../../setup/node-files.ts';
 import type { Plan } from '../../setup/plan.ts';
+import { readUnit } from '../../setup/systemd.ts';
 import { planOldHandoverUnit } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
 import { ONCE_ETCD_WORKS } from '../nodes-down.ts';
@@ -86,7 +87,7 @@ export async function planCtdbNode(
   ];
   await addFile('etcd', config);
 
-  await planFiles(plan, journal, dropInsOf(bundle), bundle);
+  const dropIns = await planFiles(plan, journal, dropInsOf(bundle), bundle);
   await planOldHandoverUnit(plan, journal, run);
   // Last, because Debian enables ctdb.service, and only the lack of this file keeps it from starting without a lock.
   await planNodesFile(plan, journal, bundle, installed, { run, env });
@@ -98,7 +99,10 @@ export async function planCtdbNode(
         ['run', paste('systemctl enable --now ctdb')],
         ['run', paste('systemctl restart ctdb')],
       ];
-  if (!isRunning)
+  // A start that is under way goes on with the old drop-ins, and may be waiting for another node's address.
+  if (!isRunning && installed !== undefined && dropIns.length > 0 && (await readUnit(run, 'ctdb')).isRunning)
+    plan.next.push(['CTDB is still starting with the old drop-ins, so', restart]);
+  else if (!isRunning)
     plan.next.push([
       'once all nodes have joined (if this machine replaces a node, only once a node that has kept its disk is OK),',
       start,
