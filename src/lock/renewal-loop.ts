@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { diagnosticText } from '../base/diagnostic.ts';
 import { WATCHDOG_GRACE_MS, type Watchdog } from './watchdog.ts';
 import { type Deadline, deadlineMsOf } from './deadline.ts';
 import type { EndReason } from './end-reason.ts';
@@ -187,5 +188,5 @@ export class RenewalLoop {
 /** The text of a failure, with its remedy. A failure of all members already names each endpoint. */
 function textOf({ endpoint, message, remedy }: EtcdError): string {
   const what = endpoint === '' ? message : `${endpoint}: ${message}`;
-  return remedy === undefined ? what : `${what}; ${remedy}`;
+  return diagnosticText({ message: what, remedy });
 }

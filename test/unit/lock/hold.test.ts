@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { paste } from '../../../src/base/diagnostic.ts';
+import { EtcdError } from '../../../src/base/errors.ts';
 import { EXIT } from '../../../src/lock/lifecycle.ts';
 import { settle } from '../../support/fake-clock.ts';
 import { KindEtcd } from '../../support/fake-member.ts';
@@ -142,12 +144,13 @@ void describe('a holder', () => {
 
   void it('is ended by a refusal only when that lasts until the deadline', async () => {
     const { stage } = await stageThatHolds();
-    stage.serveAll((call) => call.refuse('permission', 'permission denied'));
+    const remedy = ['run', paste('the grant')];
+    stage.serveAll((call) => call.explode(new EtcdError('permission', 'a:1', 'permission denied', remedy)));
     await stage.clock.advance(7_400);
     assert.deepEqual(stage.stdout, ['0']);
     await stage.clock.advance(200);
     assert.deepEqual(stage.stdout, ['0', 'closed']);
-    assert.match(stage.errors.join(), /permission denied/);
+    assert.match(stage.errors.join(), /permission denied; run the grant$/);
   });
 
   void it('was paused, is the reason only when it was', async () => {
