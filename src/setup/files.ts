@@ -43,7 +43,7 @@ export function removeFile(path: string): Promise<void> {
 
 export type WriteOptions =
   | { readonly mode: number; readonly owner?: { readonly uid: number; readonly gid: number } }
-  /** Makes the new file, empty and under another name, with the rights that it is to have. */
+  /** Makes the new file, empty and under another name, with the rights that it is to have unless a mode is given too. */
   | { readonly create: (temporary: string) => Promise<unknown> };
 
 const WRITE_EXISTING = constants.O_WRONLY | constants.O_NOFOLLOW;

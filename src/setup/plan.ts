@@ -1,5 +1,5 @@
 import { constants, existsSync, lstatSync, readdirSync, realpathSync, type Stats } from 'node:fs';
-import { access, link, realpath } from 'node:fs/promises';
+import { access, chown, link, readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunCommand } from '../base/command.ts';
@@ -101,6 +101,18 @@ export async function backupsOf(name: string): Promise<string[]> {
   return backupNumbersOf(path).map((number) => `${path}.~${number}~`);
 }
 
+/** install(1) drops the ACL that the directory passes on. */
+const createWithoutAcl = (run: RunCommand, path: string): Promise<string> =>
+  mustRun(run, 'install', '--mode=600', '/dev/null', path);
+
+/** Only root and that group may read the file. With an ACL, the group's right would let all of its entries read too. */
+const writeForGroup = (run: RunCommand, path: string, content: string | Buffer, gid: number): Promise<void> =>
+  writeAtomically(path, content, {
+    create: (temporary) => createWithoutAcl(run, temporary),
+    mode: 0o640,
+    owner: { uid: 0, gid },
+  });
+
 /** A path as the plan found it. Both are undefined if there is no file. */
 interface Found {
   /** Where its links lead. */
@@ -163,6 +175,17 @@ export class Plan {
     this.steps.push({ text, apply: () => this.#refuseChanged(paths).then(change) });
   }
 
+  /** Plans to let one more group read a secret, and nobody else who cannot read it now. */
+  addGroup(text: string, name: string, groupOf: () => Promise<number>): void {
+    const give = async (): Promise<void> => {
+      const [path, gid] = [await realpath(name), await groupOf()];
+      const { uid, mode } = await stat(path);
+      if ((mode & 0o040) !== 0) await chown(path, uid, gid);
+      else await writeForGroup(this.#run, path, await readFile(path), gid);
+    };
+    this.steps.push({ text, apply: () => onPath(name, give) });
+  }
+
   /** Plans to remove a file, if there is one. */
   async addRemoval(path: string): Promise<void> {
     if ((await this.read(path)) !== undefined)
@@ -195,8 +218,8 @@ export class Plan {
     // Node.js has no call for ACLs. Without its ACL, a file would give its group the rights of the ACL's mask.
     const likeOld = {
       create: async (temporary: string): Promise<void> => {
-        // install(1) drops the ACL that the directory passes on. The cp of coreutils 9.7 keeps it if the old file has none.
-        await mustRun(this.#run, 'install', '--mode=600', '/dev/null', temporary);
+        // The cp of coreutils 9.7 keeps an inherited ACL if the old file has none.
+        await createWithoutAcl(this.#run, temporary);
         await mustRun(this.#run, 'cp', '--attributes-only', '--preserve=all', path, temporary);
       },
     };
@@ -208,8 +231,8 @@ export class Plan {
         await link(path, backup).catch(() => writeAtomically(backup, before, likeOld));
       if (before !== undefined && secret === undefined) return writeAtomically(path, content, likeOld);
       const gid = (await secret?.groupOf?.()) ?? 0;
-      const mode = secret === undefined ? 0o644 : gid === 0 ? 0o600 : 0o640;
-      return writeAtomically(path, content, { mode, owner: { uid: 0, gid } });
+      if (gid !== 0) return writeForGroup(this.#run, path, content, gid);
+      return writeAtomically(path, content, { mode: secret ? 0o600 : 0o644, owner: { uid: 0, gid } });
     };
     const text =
       before === undefined ? `create ${path}` : `update ${path}${hasBackup ? ` (backup: ${backup})` : ''}`;

@@ -1,10 +1,8 @@
 /** Brings files in line with their description. Their rights change only as far as they have to. */
-import { chmod, chown, stat } from 'node:fs/promises';
 import type { RunCommand } from '../../base/command.ts';
 import { asDiagnostic, DiagnosticError } from '../../base/errors.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { findClosed, findOpenBackups, isOpen, obstacleAt } from '../../setup/access.ts';
-import { onPath } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { SERVICE } from '../../setup/layout.ts';
 import type { MemberUser } from '../../setup/member-user.ts';
@@ -22,12 +20,7 @@ export const memberGroupOf =
     running?.gid ?? Number((await mustRun(run, 'getent', 'group', SERVICE)).split(':')[2]);
 
 function planGroup(plan: Plan, path: string, groupOf: GroupOf): void {
-  const give = async (): Promise<void> => {
-    const { uid, mode } = await stat(path);
-    await chown(path, uid, await groupOf());
-    await chmod(path, mode | 0o040);
-  };
-  plan.steps.push({ text: `let the member's group read ${path}`, apply: () => onPath(path, give) });
+  plan.addGroup(`let the member's group read ${path}`, path, groupOf);
 }
 
 /** @returns the files whose content changes */
