@@ -173,6 +173,31 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     assert.equal(await node.run('stat -c %a /etc/safe'), '700\n');
   });
 
+  test("does not show the member's key to an ACL that the directory passes on, or that a chmod has closed", async () => {
+    using node = await joined();
+    const canRead = async () => (await node.try(`${AS_NOBODY} cat ${KEYS}/member.pem`)).status === 0;
+    await node.run(`setfacl -m u:65534:r ${KEYS}/member.pem`);
+    assert.ok(await canRead());
+    for (const drift of [
+      `chmod 600 ${KEYS}/member.pem`,
+      `setfacl -dm u:65534:r ${KEYS}; rm ${KEYS}/member.pem`,
+    ]) {
+      await node.run(drift);
+      await assertMended(node, /member\.pem/);
+      assert.ok(!(await canRead()), drift);
+      await node.run(`${AS_MEMBER} cat ${KEYS}/member.pem`);
+    }
+  });
+
+  test('does not get a lost unit back with an etcd that is too old for its cluster', async () => {
+    using node = await joined();
+    await node.run(`rm /etc/systemd/system/ctdb-etcd.service
+      printf '#!/bin/sh\necho etcd Version: 3.4.23\n' >/run/stand-ins/etcd; chmod 755 /run/stand-ins/etcd`);
+    assert.match((await node.try(node.join)).stderr, /--etcd.*\[join-version\]/);
+    await node.run(`${node.join} --etcd /run/bin/etcd`);
+    assert.deepEqual(await findings(node), []);
+  });
+
   test('gets back its user, its group, or both', async () => {
     using node = await joined();
     for (const [files, says] of [

@@ -95,6 +95,8 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
     await fs1.run('sed -i /^ctdb-etcd:/d /etc/passwd /etc/group');
     for (const node of [fs2, fs3]) await node.run('sed -i s/^ctdb-etcd:/other:/ /etc/passwd /etc/group');
     await assertMended(t, 'joined-at-risk', /user.* ctdb-etcd/);
+    // Until then, that other user can read the key.
+    assert.match(await site.runOn(fs2, JOIN), /^Next: .* systemctl restart ctdb-etcd$/m);
     await assertSurvivesRestart();
   });
 
@@ -142,6 +144,23 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
       await site.runOn(node, `${JOIN} --dry-run`);
       await site.runOn(node, JOIN);
     });
+  });
+
+  test('is told to hand data that local.env has moved to a user with a new number', async (t) => {
+    await fs2.run(`systemctl stop ctdb-etcd; mv /var/lib/ctdb-etcd/* /srv/etcd
+      echo ETCD_DATA_DIR=/srv/etcd >${KEYS}/local.env; mkdir /etc/systemd/system/ctdb-etcd.service.d
+      printf '[Service]\\nReadWritePaths=/srv/etcd\\n' >/etc/systemd/system/ctdb-etcd.service.d/site.conf
+      systemctl daemon-reload; systemctl start ctdb-etcd`);
+    await untilWell();
+    await fs2.run('sed -i s/^ctdb-etcd:/another:/ /etc/passwd /etc/group');
+    const said = await site.runOn(fs2, JOIN);
+    assert.match(said, /\/srv\/etcd.*\[joined-at-risk\]/);
+    assert.doesNotMatch(said, /systemctl restart/);
+    const [{ id, text, remedy }] = await complaints(fs2);
+    t.diagnostic(`${text}; ${remedy}`);
+    assert.equal(id, 'joined-at-risk');
+    await fs2.run(/systemctl stop .*/.exec(remedy)[0]);
+    await untilWell();
   });
 
   test('is warned when the package ctdb is purged', async (t) => {

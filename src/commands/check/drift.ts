@@ -5,8 +5,9 @@ import type { Node } from '../../bundle/cluster.ts';
 import { PROGRAM } from '../../cli/table.ts';
 import type { CtdbFacts } from '../../inspect/ctdb.ts';
 import type { JoinedRisk } from '../../inspect/joined.ts';
-import { findClosed, findOpenBackups, isOpen, obstacleAt } from '../../setup/access.ts';
+import { findClosed, findForeignData, findOpenBackups, isOpen, obstacleAt } from '../../setup/access.ts';
 import { SERVICE } from '../../setup/layout.ts';
+import { findDataPlace } from '../../setup/member-data.ts';
 import { findUser } from '../../setup/member-user.ts';
 import type { NodeFile } from '../../setup/node-files.ts';
 import { readIfPresent, statIfPresent } from '../../setup/plan.ts';
@@ -79,11 +80,13 @@ export async function compareFiles(
  * Whether the member has its user, and can read its files.
  * @param pid that of the member; 0 if none runs
  * @param hasAnswered so it has just read its key
+ * @param dataDirectory unless local.env moves it
  */
 export async function compareUser(
   files: readonly NodeFile[],
   pid: number,
   hasAnswered: boolean,
+  dataDirectory: string,
   run: RunCommand,
 ): Promise<JoinedRisk[]> {
   const user = await findUser(run, pid).catch(asDiagnostic);
@@ -95,6 +98,11 @@ export async function compareUser(
       message: `there is no ${lost.join(' and no ')} ${SERVICE}, so the member cannot start again`,
       remedy: `${JOIN}; if /etc/passwd and /etc/group come from elsewhere, add ${SERVICE} there`,
     });
+  const data: JoinedRisk | undefined = await findDataPlace(dataDirectory)
+    .then((place) => findForeignData(place, user, run))
+    .catch((error: unknown) => doubt("whose the member's data is", error));
+  // If that directory is missing or hangs, root hears of it from the search for free space.
+  if (data !== undefined && data.needsRoot !== false) risks.push(data);
   const closed = await findClosed(files, user, hasAnswered, run).catch(asDiagnostic);
   if (closed instanceof DiagnosticError)
     return [...risks, doubt('whether the member can read its files', closed)];

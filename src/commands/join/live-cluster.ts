@@ -99,6 +99,14 @@ export const versionAt = (gateway: Gateway): Promise<Version | Failure> =>
     (error: unknown) => failureOf(gateway.url, error),
   );
 
+/** Those of all members that answer, this node's included. */
+export async function readVersions({ cluster, ca, client }: Bundle): Promise<Version[]> {
+  const answers = await Promise.all(
+    membersOf(cluster).map((one) => versionAt(gatewayAt(clientUrl(one), ca, client))),
+  );
+  return answers.filter((one) => 'host' in one);
+}
+
 /** Asks the other members of the list as this node's member would. */
 export async function probePeers(bundle: Bundle): Promise<(Version | Failure)[]> {
   const { member } = bundle;

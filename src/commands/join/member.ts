@@ -5,6 +5,7 @@ import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
+import { findForeignData } from '../../setup/access.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
 import { writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
@@ -16,7 +17,7 @@ import {
   hasBeenMember,
   hasLog,
 } from '../../setup/member-data.ts';
-import { bootstrapText, closedBootstrapText, settingsText } from '../../setup/member-files.ts';
+import { bootstrapText, closedBootstrapText, programIn, settingsText } from '../../setup/member-files.ts';
 import { findUser, type MemberUser, NO_WINBIND } from '../../setup/member-user.ts';
 import { mustRun } from '../../setup/must-run.ts';
 import { filesOf, memberFilesOf } from '../../setup/node-files.ts';
@@ -27,11 +28,14 @@ import { noteWholeFile, planWholeFile } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
 import { findEtcd } from './etcd-program.ts';
 import { memberGroupOf, planFiles, planMemberAccess } from './files.ts';
-import { surveyOthers } from './live-cluster.ts';
+import { readVersions, surveyOthers } from './live-cluster.ts';
 import { refuseCrashingMember, start } from './member-process.ts';
 import { isStillLearner, planMembership, promote, refuseOtherCluster } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
 import { refuseOutdatedList } from './succession.ts';
+import { checkVersions } from './versions.ts';
+
+const RESTART = ['while all other members are healthy, run', paste(`systemctl restart ${SERVICE}`)];
 
 /** @param installed this cluster as of the last complete `join` */
 export async function planMember(
@@ -50,20 +54,23 @@ export async function planMember(
     return refuseOutdatedList(bundle, others.views[0]);
   }
   const { run } = context;
-  const program = await findEtcd(options.etcd, run);
-  const conflict = await findConflict(settingsText(bundle, program));
-  if (conflict !== undefined && program.minor === 6) throw conflict;
-  if (conflict !== undefined) plan.warnings.push(conflict);
-  await mustRun(run, 'setpriv', '--version'); // the unit needs it
   const unit = await readUnit(run, SERVICE);
   if (unit.isMasked)
     throw new SetupError('join-system', `${SERVICE}.service is masked`, [
       'run',
       paste(`systemctl unmask ${SERVICE}`),
     ]);
+  const program = await findEtcd(options.etcd, run);
+  const conflict = await findConflict(settingsText(bundle, program));
+  if (conflict !== undefined && program.minor === 6) throw conflict;
+  if (conflict !== undefined) plan.warnings.push(conflict);
+  await mustRun(run, 'setpriv', '--version'); // the unit needs it
   if (!unit.isRunning) await planOtherEtcd(plan, bundle.node, run);
 
   const isNew = !(await hasLog(place.wal));
+  // With the unit, the path of the member's etcd is lost. The one in PATH can be too old for its data.
+  if (!isNew && options.etcd === undefined && programIn(await plan.read(FILES.unit)) === undefined)
+    checkVersions(program, await readVersions(bundle));
   let isLearner = !isNew && (await isStillLearner(bundle, place));
   if (isNew) {
     // A member without data that systemd keeps restarting must not start halfway through these changes.
@@ -108,10 +115,18 @@ export async function planMember(
       text: 'promote the learner, once it has caught up',
       apply: () => promote(bundle, context),
     });
+  if (!isNew)
+    plan.checks.push(async () => {
+      const now = await findUser(insisting(run), unit.pid);
+      const data = await findForeignData(place, now, insisting(run));
+      if (data !== undefined) plan.warnings.push({ id: 'joined-at-risk', ...data });
+      // Another user or group may have the old number now, and with it the member's key and data.
+      else if (now.running !== undefined && (now.running.uid !== now.uid || now.running.gid !== now.gid))
+        plan.next.push(RESTART);
+    });
   if (!isNew && !isLearner && !isUnmended && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
     plan.checks.push(() => refuseCrashingMember(bundle, place, context));
-  if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember))
-    plan.next.push(['while all other members are healthy, run', paste(`systemctl restart ${SERVICE}`)]);
+  if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember)) plan.next.push(RESTART);
 }
 
 /** A site can have lost either of user and group. At its next start, the unit hands the member's files to their new numbers. */
