@@ -175,7 +175,7 @@ export class Plan {
     this.steps.push({ text, apply: () => this.#refuseChanged(paths).then(change) });
   }
 
-  /** Plans to let one more group read a secret, and nobody else who cannot read it now. */
+  /** Plans to give a secret to a group. No other user gains access by that. */
   addGroup(text: string, name: string, groupOf: () => Promise<number>): void {
     const give = async (): Promise<void> => {
       const [path, gid] = [await realpath(name), await groupOf()];
