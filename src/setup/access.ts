@@ -1,12 +1,10 @@
-/** Who can read the files of a node: which secrets are open to all users, and what is closed to the member. */
+/** Finds secrets that other users can read, and files that the member cannot read. */
 import type { Stats } from 'node:fs';
 import { dirname } from 'node:path';
 import type { RunCommand } from '../base/command.ts';
 import { type Diagnostic, paste } from '../base/diagnostic.ts';
-import { shellWord } from '../base/shell-word.ts';
 import { onPath } from './files.ts';
-import { SERVICE, STATE_DIRECTORY } from './layout.ts';
-import type { DataPlace } from './member-data.ts';
+import { SERVICE } from './layout.ts';
 import { type Ids, type MemberUser, NO_WINBIND } from './member-user.ts';
 import { failureOf } from './must-run.ts';
 import type { NodeFile } from './node-files.ts';
@@ -22,10 +20,10 @@ export const isOpen = (stats: Stats | undefined): boolean => ((stats?.mode ?? 0)
  * A key stays valid after its renewal. A backup with another content is the site's.
  * @throws {SetupError}
  */
-export async function findOpenBackups(path: string): Promise<string[]> {
+export async function findOpenBackups(path: string, isExposed = isOpen): Promise<string[]> {
   const open = [];
   for (const backup of await onPath(dirname(path), () => backupsOf(path)))
-    if (isOpen(await statIfPresent(backup)) && isCredential((await readIfPresent(backup)) ?? ''))
+    if (isExposed(await statIfPresent(backup)) && isCredential((await readIfPresent(backup)) ?? ''))
       open.push(backup);
   return open;
 }
@@ -103,36 +101,6 @@ export async function findClosed(
     ...(isSame ? [] : await closedTo(next, true)),
   ];
   return [...new Map(all.map((one) => [JSON.stringify(one), one])).values()];
-}
-
-/**
- * At a start, the unit hands only its own directory to the member's user. The running member needs its data as it is, so
- * `join` cannot do that for a directory of the site.
- * @throws {SetupError}
- */
-export async function findForeignData(
-  { data, wal }: DataPlace,
-  { uid }: MemberUser,
-  run: RunCommand,
-): Promise<Omit<Diagnostic, 'id'> | undefined> {
-  const moved = [data, ...(wal.startsWith(`${data}/`) ? [] : [wal])].filter(
-    (path) => !`${path}/`.startsWith(`${STATE_DIRECTORY}/`),
-  );
-  if (uid === undefined || moved.length === 0) return undefined;
-  // What etcd has made itself. A program looks, because that disk can hang.
-  const test = `-mindepth 1 -maxdepth 1 ( -name member -o -name *.wal ) ! -uid ${uid} -printf %H\\n`;
-  const outcome = await run('find', ['-H', ...moved, ...test.split(' ')], TIMEOUT_MS);
-  if (outcome.kind !== 'exited' || outcome.code !== 0) throw failureOf(['find', ...moved], outcome);
-  const foreign = moved.filter((path) => outcome.stdout.split('\n').includes(path));
-  if (foreign.length === 0) return undefined;
-  const chown = `chown -RH ${SERVICE}: ${foreign.map(shellWord).join(' ')}`;
-  return {
-    message: `the data in ${foreign.join(' and ')} belongs to another user than ${SERVICE}, so the member cannot start again`,
-    remedy: [
-      'unless etcd needs this member for its quorum at the moment, run',
-      paste(`systemctl stop ${SERVICE} && ${chown} && systemctl start ${SERVICE}`),
-    ],
-  };
 }
 
 /** For what `join` does not change: the site's ACLs, and its directories. */

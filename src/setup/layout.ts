@@ -3,6 +3,10 @@ import { paste } from '../base/diagnostic.ts';
 
 export const SERVICE = 'ctdb-etcd';
 export const MEMBER_LOG = paste(`journalctl -u ${SERVICE}`);
+export const RESTART_MEMBER = [
+  'while all other members are healthy, run',
+  paste(`systemctl restart ${SERVICE}`),
+];
 export const SYSTEMD_DIRECTORY = '/etc/systemd/system';
 export const STATE_DIRECTORY = `/var/lib/${SERVICE}`;
 

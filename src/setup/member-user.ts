@@ -24,14 +24,16 @@ const TIMEOUT_MS = 3_000;
 const NOT_FOUND = 2;
 
 /**
- * The fields of the member's entry; undefined if there is none.
+ * The fields of an entry; undefined if there is none.
+ * @param key a name or a number
  * @throws {SetupError} when the name services do not say
  */
 export async function findEntry(
   run: RunCommand,
   database: 'passwd' | 'group',
+  key = SERVICE,
 ): Promise<string[] | undefined> {
-  const words = ['getent', database, SERVICE] as const;
+  const words = ['getent', database, key] as const;
   const outcome = await run('env', [NO_WINBIND, ...words], TIMEOUT_MS);
   if (outcome.kind === 'exited' && outcome.code === 0) return outcome.stdout.split(':');
   if (outcome.kind === 'exited' && outcome.code === NOT_FOUND) return undefined;

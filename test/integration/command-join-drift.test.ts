@@ -211,6 +211,48 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     }
   });
 
+  test('is warned while another user or group has a number of the running member', async () => {
+    using node = await joined();
+    // The sandbox's etcd runs as root, so another process stands for it.
+    await node.run(`set -a; . ${KEYS}/etcd.env
+      ${AS_MEMBER} sleep infinity >/dev/null 2>&1 & echo $! >/run/ctdb-etcd.pid
+      until grep -qx sleep /proc/$!/comm; do :; done; cp /etc/passwd /etc/group /run`);
+    const said = (command) => node.run(`${command} 2>&1 || true`);
+    const RESTART = /systemctl restart ctdb-etcd/;
+    for (const [file, says] of [
+      ['passwd', /to the user "other",/],
+      ['group', /to the group "other",/],
+    ]) {
+      await node.run(`cp /run/passwd /run/group /etc; sed -i s/^ctdb-etcd:/other:/ /etc/${file}`);
+      assert.match((await findings(node)).join('\n'), says);
+      // Before join, the member would not come back.
+      for (const command of ['ctdb_etcd_lock check', `${node.join} --dry-run`])
+        assert.doesNotMatch(await said(command), RESTART);
+      for (const command of [node.join, 'ctdb_etcd_lock check']) assert.match(await said(command), RESTART);
+      await assertWarned(node, says);
+    }
+    await node.run('sed -i /^other:/d /etc/group');
+    assert.deepEqual(await findings(node), []);
+    assert.match(await node.run(node.join), RESTART);
+    await standIn(node, 'getent', '[ "$2" = ctdb-etcd ] && exec /usr/bin/getent "$@"');
+    await assertWarned(node, /cannot tell .*old number/);
+  });
+
+  test("takes the backups of the member's key from a group that has got the member's old number", async () => {
+    using node = await joined();
+    await node.renew();
+    await node.run(node.join);
+    assert.deepEqual(await findings(node), []);
+    // The chgrp is that of the unit, at the next start.
+    await node.run(
+      `sed -i s/^ctdb-etcd:/other:/ /etc/group; groupadd ctdb-etcd; chgrp ctdb-etcd ${KEYS}/member.pem`,
+    );
+    const readable = `cd ${KEYS}; setpriv --reuid=65534 --regid=other --clear-groups find member.pem* -readable`;
+    assert.equal(await node.run(readable), 'member.pem.~1~\n');
+    await assertMended(node, /member\.pem\.~1~$/);
+    assert.equal(await node.run(readable), '');
+  });
+
   test('is not taken for one without its user when the name service fails or hangs', async () => {
     using node = await joined();
     const files = await node.files();

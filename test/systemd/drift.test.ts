@@ -91,13 +91,26 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
   });
 
   test('gets its user back after /etc/passwd and /etc/group were handed out', async (t) => {
-    // On fs2 and fs3, the numbers with which the member runs now belong to somebody else.
-    await fs1.run('sed -i /^ctdb-etcd:/d /etc/passwd /etc/group');
-    for (const node of [fs2, fs3]) await node.run('sed -i s/^ctdb-etcd:/other:/ /etc/passwd /etc/group');
+    await onAll('sed -i /^ctdb-etcd:/d /etc/passwd /etc/group');
     await assertMended(t, 'joined-at-risk', /user.* ctdb-etcd/);
-    // Until then, that other user can read the key.
-    assert.match(await site.runOn(fs2, JOIN), /^Next: .* systemctl restart ctdb-etcd$/m);
     await assertSurvivesRestart();
+  });
+
+  test("is warned for as long as another user with the member's old numbers can read a key or the data", async (t) => {
+    await site.init(`ctdb_etcd_lock init --name FILES --out files ${listOf(3).join(' ')}`);
+    for (const node of site.nodes) await site.runOn(node, JOIN);
+    await fs2.run('sed -i s/^ctdb-etcd:/other:/ /etc/passwd /etc/group');
+    const readable = `setpriv --reuid=other --regid=other --clear-groups \
+      find ${KEYS}/member.pem* /var/lib/ctdb-etcd -maxdepth 0 -readable -printf '%f '`;
+    assert.equal(await fs2.run(readable), 'member.pem member.pem.~1~ ctdb-etcd ');
+    const processes = await onAll(PROCESSES);
+    assert.match(await site.runOn(fs2, JOIN), /"other".*\[joined-at-risk\]/);
+    assert.deepEqual(await onAll(PROCESSES), processes);
+    const { text, remedy } = (await complaints(fs2)).find(({ id }) => id === 'joined-at-risk');
+    t.diagnostic(`${text}; ${remedy}`);
+    await fs2.run(/systemctl restart .*/.exec(remedy)[0]);
+    await untilWell();
+    assert.equal(await fs2.run(readable), '');
   });
 
   test("waits for each node's own address after the drop-ins of one were copied", async (t) => {
@@ -156,7 +169,9 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
     const said = await site.runOn(fs2, JOIN);
     assert.match(said, /\/srv\/etcd.*\[joined-at-risk\]/);
     assert.doesNotMatch(said, /systemctl restart/);
-    const [{ id, text, remedy }] = await complaints(fs2);
+    const found = await complaints(fs2);
+    assert.doesNotMatch(JSON.stringify(found), /systemctl restart/);
+    const [{ id, text, remedy }] = found;
     t.diagnostic(`${text}; ${remedy}`);
     assert.equal(id, 'joined-at-risk');
     await fs2.run(/systemctl stop .*/.exec(remedy)[0]);

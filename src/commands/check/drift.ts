@@ -5,11 +5,12 @@ import type { Node } from '../../bundle/cluster.ts';
 import { PROGRAM } from '../../cli/table.ts';
 import type { CtdbFacts } from '../../inspect/ctdb.ts';
 import type { JoinedRisk } from '../../inspect/joined.ts';
-import { findClosed, findForeignData, findOpenBackups, isOpen, obstacleAt } from '../../setup/access.ts';
+import { findClosed, findOpenBackups, isOpen, obstacleAt } from '../../setup/access.ts';
 import { SERVICE } from '../../setup/layout.ts';
 import { findDataPlace } from '../../setup/member-data.ts';
-import { findUser } from '../../setup/member-user.ts';
+import { findUser, type MemberUser } from '../../setup/member-user.ts';
 import type { NodeFile } from '../../setup/node-files.ts';
+import { findForeignBackups, findForeignData, findTakenIds, IF_STOLEN } from '../../setup/old-ids.ts';
 import { readIfPresent, statIfPresent } from '../../setup/plan.ts';
 import { isMasked } from '../../setup/whole-files.ts';
 
@@ -71,13 +72,13 @@ export async function compareFiles(
   if (open.length > 0)
     risks.push({
       message: `all users may read ${listed(open)}`,
-      remedy: `${JOIN}; if others could have read a key, treat it as stolen`,
+      remedy: `${JOIN}; ${IF_STOLEN}`,
     });
   return { outdatedFiles: drifts.flatMap((one) => one.outdated ?? []), risks };
 }
 
 /**
- * Whether the member has its user, and can read its files.
+ * Whether the member has its user to itself, and can read its files.
  * @param pid that of the member; 0 if none runs
  * @param hasAnswered so it has just read its key
  * @param dataDirectory unless local.env moves it
@@ -101,14 +102,41 @@ export async function compareUser(
   const data: JoinedRisk | undefined = await findDataPlace(dataDirectory)
     .then((place) => findForeignData(place, user, run))
     .catch((error: unknown) => doubt("whose the member's data is", error));
+  const hasOldUid = user.running !== undefined && user.running.uid !== user.uid;
   // If that directory is missing or hangs, root hears of it from the search for free space.
-  if (data !== undefined && data.needsRoot !== false) risks.push(data);
+  if (data !== undefined && (data.needsRoot !== false || hasOldUid)) risks.push(data);
+  const [access, backups] = await Promise.all([
+    compareAccess(files, user, hasAnswered, run),
+    compareBackups(user),
+  ]);
+  risks.push(...access);
+  const taken = await findTakenIds(user, risks.length === 0, run).catch((error: unknown) =>
+    doubt("whether another user has the member's old number", error),
+  );
+  return [...risks, ...(taken ? [taken] : []), ...backups];
+}
+
+async function compareBackups(user: MemberUser): Promise<JoinedRisk[]> {
+  const backups = await findForeignBackups(user).catch(asDiagnostic);
+  if (backups instanceof DiagnosticError)
+    return [doubt("which groups may read the member's old keys", backups)];
+  if (backups.length === 0) return [];
+  return [
+    { message: `a group other than ${SERVICE} may read ${listed(backups)}`, remedy: `${JOIN}; ${IF_STOLEN}` },
+  ];
+}
+
+async function compareAccess(
+  files: readonly NodeFile[],
+  user: MemberUser,
+  hasAnswered: boolean,
+  run: RunCommand,
+): Promise<JoinedRisk[]> {
   const closed = await findClosed(files, user, hasAnswered, run).catch(asDiagnostic);
-  if (closed instanceof DiagnosticError)
-    return [...risks, doubt('whether the member can read its files', closed)];
+  if (closed instanceof DiagnosticError) return [doubt('whether the member can read its files', closed)];
   const byMode = closed.filter(({ lack }) => lack !== undefined).map(({ path }) => path);
-  if (byMode.length > 0)
-    risks.push({ message: `the member has no access to ${listed(byMode)}`, remedy: JOIN });
+  const risks =
+    byMode.length > 0 ? [{ message: `the member has no access to ${listed(byMode)}`, remedy: JOIN }] : [];
   return [...risks, ...closed.filter(({ lack }) => lack === undefined).map(({ path }) => obstacleAt(path))];
 }
 

@@ -5,13 +5,13 @@ import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
-import { findForeignData } from '../../setup/access.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
 import { writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { FILES, RESTART_MEMBER, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import {
   checkDataPlace,
+  type DataPlace,
   discardCommand,
   findWayBack,
   hasBeenMember,
@@ -21,6 +21,7 @@ import { bootstrapText, closedBootstrapText, programIn, settingsText } from '../
 import { findUser, type MemberUser, NO_WINBIND } from '../../setup/member-user.ts';
 import { mustRun } from '../../setup/must-run.ts';
 import { filesOf, memberFilesOf } from '../../setup/node-files.ts';
+import { findForeignBackups, findForeignData, findTakenIds } from '../../setup/old-ids.ts';
 import type { Plan } from '../../setup/plan.ts';
 import { findConflict } from '../../setup/settings-conflict.ts';
 import { readUnit } from '../../setup/systemd.ts';
@@ -34,8 +35,6 @@ import { isStillLearner, planMembership, promote, refuseOtherCluster } from './m
 import { planOtherEtcd } from './other-etcd.ts';
 import { refuseOutdatedList } from './succession.ts';
 import { checkVersions } from './versions.ts';
-
-const RESTART = ['while all other members are healthy, run', paste(`systemctl restart ${SERVICE}`)];
 
 /** @param installed this cluster as of the last complete `join` */
 export async function planMember(
@@ -93,6 +92,7 @@ export async function planMember(
   planUser(plan, user, run);
   const files = memberFilesOf(bundle, program);
   const changed = await planFiles(plan, journal, files, bundle, memberGroupOf(user, run));
+  for (const backup of await findForeignBackups(user)) plan.addCommand('chgrp', '0', backup);
   await planMemberAccess(plan, filesOf(bundle, program), user, insisting(run));
   // Those steps may be all that a member lacks which keeps exiting.
   const isUnmended = options['dry-run'] && plan.steps.length > 0;
@@ -115,18 +115,26 @@ export async function planMember(
       text: 'promote the learner, once it has caught up',
       apply: () => promote(bundle, context),
     });
-  if (!isNew)
-    plan.checks.push(async () => {
-      const now = await findUser(insisting(run), unit.pid);
-      const data = await findForeignData(place, now, insisting(run));
-      if (data !== undefined) plan.warnings.push({ id: 'joined-at-risk', ...data });
-      // Another user or group may have the old number now, and with it the member's key and data.
-      else if (now.running !== undefined && (now.running.uid !== now.uid || now.running.gid !== now.gid))
-        plan.next.push(RESTART);
-    });
+  if (!isNew) plan.checks.push(() => reportOldIds(plan, place, unit.pid, insisting(run)));
   if (!isNew && !isLearner && !isUnmended && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
     plan.checks.push(() => refuseCrashingMember(bundle, place, context));
-  if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember)) plan.next.push(RESTART);
+  if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember))
+    plan.next.push(RESTART_MEMBER);
+}
+
+/** After the steps, which can have given the user or the group a new number. */
+async function reportOldIds(plan: Plan, place: DataPlace, pid: number, run: RunCommand): Promise<void> {
+  const user = await findUser(run, pid);
+  const { uid, gid, running } = user;
+  const data = await findForeignData(place, user, run);
+  if (data !== undefined) plan.warnings.push({ id: 'joined-at-risk', ...data });
+  // A dry run has not created them.
+  if (uid === undefined || gid === undefined || running === undefined) return;
+  const canRestart = !plan.warnings.some(({ id }) => id === 'joined-at-risk');
+  const taken = await findTakenIds(user, canRestart, run);
+  if (taken !== undefined) plan.warnings.push({ id: 'joined-at-risk', ...taken });
+  // The next new user or group can get the old number.
+  else if (canRestart && (running.uid !== uid || running.gid !== gid)) plan.next.push(RESTART_MEMBER);
 }
 
 /** A site can have lost either of user and group. At its next start, the unit hands the member's files to their new numbers. */
