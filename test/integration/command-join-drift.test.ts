@@ -189,13 +189,29 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     }
   });
 
-  test('does not get a lost unit back with an etcd that is too old for its cluster', async () => {
+  test('does not get a lost unit back with an older or a newer minor release of etcd', async () => {
     using node = await joined();
-    await node.run(`rm /etc/systemd/system/ctdb-etcd.service
-      printf '#!/bin/sh\necho etcd Version: 3.4.23\n' >/run/stand-ins/etcd; chmod 755 /run/stand-ins/etcd`);
-    assert.match((await node.try(node.join)).stderr, /--etcd.*\[join-version\]/);
+    await node.run('rm /etc/systemd/system/ctdb-etcd.service');
+    for (const version of ['3.4.23', '3.6.14']) {
+      await node.run(
+        `cd /run/stand-ins; printf '#!/bin/sh\necho etcd Version: ${version}\n' >etcd; chmod 755 etcd`,
+      );
+      assert.match((await node.try(node.join)).stderr, /--etcd.*\[join-version\]/);
+    }
     await node.run(`${node.join} --etcd /run/bin/etcd`);
     assert.deepEqual(await findings(node), []);
+  });
+
+  test('with a stopped member, does not get a lost unit back with an etcd that is too old for the others', async () => {
+    using site = await makeSite();
+    await site.init('fs1=10.0.0.1', 'fs2=10.0.0.2');
+    const [fs1, fs2] = [await site.addNode('fs1', '10.0.0.1'), await site.addNode('fs2', '10.0.0.2')];
+    for (const node of [fs1, fs2]) await node.run(node.join);
+    await fs2.run('until grep -q \'"cluster-version":"3.5"\' /run/etcd.log; do sleep 0.1; done');
+    await fs1.stopMember();
+    await fs1.run(`rm /etc/systemd/system/ctdb-etcd.service
+      cd /run/stand-ins; printf '#!/bin/sh\necho etcd Version: 3.4.23\n' >etcd; chmod 755 etcd`);
+    assert.match((await fs1.try(fs1.join)).stderr, /10\.0\.0\.2.*--etcd.*\[join-version\]/);
   });
 
   test('gets back its user, its group, or both', async () => {

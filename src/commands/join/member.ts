@@ -29,12 +29,12 @@ import { noteWholeFile, planWholeFile } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
 import { findEtcd } from './etcd-program.ts';
 import { memberGroupOf, planFiles, planMemberAccess } from './files.ts';
-import { readVersions, surveyOthers } from './live-cluster.ts';
+import { surveyOthers } from './live-cluster.ts';
 import { refuseCrashingMember, start } from './member-process.ts';
 import { isStillLearner, planMembership, promote, refuseOtherCluster } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
 import { refuseOutdatedList } from './succession.ts';
-import { checkVersions } from './versions.ts';
+import { checkGuessedEtcd } from './versions.ts';
 
 /** @param installed this cluster as of the last complete `join` */
 export async function planMember(
@@ -67,9 +67,8 @@ export async function planMember(
   if (!unit.isRunning) await planOtherEtcd(plan, bundle.node, run);
 
   const isNew = !(await hasLog(place.wal));
-  // With the unit, the path of the member's etcd is lost. The one in PATH can be too old for its data.
   if (!isNew && options.etcd === undefined && programIn(await plan.read(FILES.unit)) === undefined)
-    checkVersions(program, await readVersions(bundle));
+    await checkGuessedEtcd(program, bundle);
   let isLearner = !isNew && (await isStillLearner(bundle, place));
   if (isNew) {
     // A member without data that systemd keeps restarting must not start halfway through these changes.
