@@ -100,7 +100,8 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
     await site.init(`ctdb_etcd_lock init --name FILES --out files ${listOf(3).join(' ')}`);
     for (const node of site.nodes) await site.runOn(node, JOIN);
     await fs2.run('sed -i s/^ctdb-etcd:/other:/ /etc/passwd /etc/group');
-    const readable = `setpriv --reuid=other --regid=other --clear-groups \
+    // find fails in a working directory that its user cannot enter.
+    const readable = `cd /; setpriv --reuid=other --regid=other --clear-groups \
       find ${KEYS}/member.pem* /var/lib/ctdb-etcd -maxdepth 0 -readable -printf '%f '`;
     assert.equal(await fs2.run(readable), 'member.pem member.pem.~1~ ctdb-etcd ');
     const processes = await onAll(PROCESSES);
