@@ -7,6 +7,8 @@ export const RESTART_MEMBER = [
   'while all other members are healthy, run',
   paste(`systemctl restart ${SERVICE}`),
 ];
+/** Stands in for a remedy that stops the member, while another fault could keep it from coming back. */
+export const NO_RESTART_YET = 'before you restart the member, fix the other warnings, and run check';
 export const SYSTEMD_DIRECTORY = '/etc/systemd/system';
 export const STATE_DIRECTORY = `/var/lib/${SERVICE}`;
 

@@ -10,6 +10,8 @@ import { RELEASE_1_10_1 } from '../support/previous-release.ts';
 
 const KEYS = '/etc/ctdb-etcd';
 const DROP_INS = '/etc/systemd/system/ctdb.service.d';
+const UNIT = '/etc/systemd/system/ctdb-etcd.service';
+const RESTART = /systemctl (restart|stop) ctdb-etcd/;
 const ROLES = {
   'with CTDB and a member': ['fs1=10.0.0.1'],
   'without a member': ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2'],
@@ -56,6 +58,15 @@ async function assertMended(node, says) {
 
 const standIn = (node, name, body) =>
   node.run(`printf '#!/bin/sh\\n%s\\n' ${shellWord(body)} >/run/bin/${name}; chmod +x /run/bin/${name}`);
+
+/** The sandbox's etcd runs as root, so another process stands for it. */
+const dropPrivileges = (node, environment = `set -a; . ${KEYS}/etcd.env`) =>
+  node.run(`${environment}
+    ${AS_MEMBER} sleep infinity >/dev/null 2>&1 & echo $! >/run/ctdb-etcd.pid
+    until grep -qx sleep /proc/$!/comm; do :; done`);
+
+const RENUMBER_GROUP = 'sed -i s/^ctdb-etcd:/other:/ /etc/group; groupadd ctdb-etcd';
+const READ_AS_OTHER = `cd ${KEYS}; setpriv --reuid=65534 --regid=other --clear-groups find member.pem* -readable`;
 
 describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, () => {
   for (const [role, list] of Object.entries(ROLES)) {
@@ -191,7 +202,7 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
 
   test('does not get a lost unit back with an older or a newer minor release of etcd', async () => {
     using node = await joined();
-    await node.run('rm /etc/systemd/system/ctdb-etcd.service');
+    await node.run(`rm ${UNIT}`);
     for (const version of ['3.4.23', '3.6.14']) {
       await node.run(
         `cd /run/stand-ins; printf '#!/bin/sh\necho etcd Version: ${version}\n' >etcd; chmod 755 etcd`,
@@ -202,6 +213,31 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     assert.deepEqual(await findings(node), []);
   });
 
+  test('refuses an --etcd with which the member would not come back, with its unit or without', async () => {
+    using node = await joined();
+    await node.run('until grep -q \'"cluster-version":"3.5"\' /run/etcd.log; do sleep 0.1; done');
+    for (const drift of ['true', `rm ${UNIT}`]) {
+      await node.run(drift);
+      const files = await node.files();
+      for (const version of ['3.4.23', '3.7.0']) {
+        await standIn(node, 'named', `echo etcd Version: ${version}`);
+        assert.match((await node.try(`${node.join} --etcd /run/bin/named`)).stderr, /\[join-version\]/);
+      }
+      assert.equal(await node.files(), files);
+    }
+  });
+
+  test('while no member answers, gets a lost unit back only with the etcd that it had', async () => {
+    using node = await joined();
+    await node.run(`kill -9 $(cat /run/ctdb-etcd.pid); rm /run/ctdb-etcd.pid ${UNIT}
+      cd /run/stand-ins; printf '#!/bin/sh\necho etcd Version: 3.4.23\n' >etcd; chmod 755 etcd`);
+    const files = await node.files();
+    assert.match((await node.try(node.join)).stderr, /--etcd.*\[join-version\]/);
+    assert.equal(await node.files(), files);
+    await node.run(`rm /run/stand-ins/etcd; ${node.join}`);
+    await node.untilServing();
+  });
+
   test('with a stopped member, does not get a lost unit back with an etcd that is too old for the others', async () => {
     using site = await makeSite();
     await site.init('fs1=10.0.0.1', 'fs2=10.0.0.2');
@@ -209,7 +245,7 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     for (const node of [fs1, fs2]) await node.run(node.join);
     await fs2.run('until grep -q \'"cluster-version":"3.5"\' /run/etcd.log; do sleep 0.1; done');
     await fs1.stopMember();
-    await fs1.run(`rm /etc/systemd/system/ctdb-etcd.service
+    await fs1.run(`rm ${UNIT}
       cd /run/stand-ins; printf '#!/bin/sh\necho etcd Version: 3.4.23\n' >etcd; chmod 755 etcd`);
     assert.match((await fs1.try(fs1.join)).stderr, /10\.0\.0\.2.*--etcd.*\[join-version\]/);
   });
@@ -229,12 +265,9 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
 
   test('is warned while another user or group has a number of the running member', async () => {
     using node = await joined();
-    // The sandbox's etcd runs as root, so another process stands for it.
-    await node.run(`set -a; . ${KEYS}/etcd.env
-      ${AS_MEMBER} sleep infinity >/dev/null 2>&1 & echo $! >/run/ctdb-etcd.pid
-      until grep -qx sleep /proc/$!/comm; do :; done; cp /etc/passwd /etc/group /run`);
+    await dropPrivileges(node);
+    await node.run('cp /etc/passwd /etc/group /run');
     const said = (command) => node.run(`${command} 2>&1 || true`);
-    const RESTART = /systemctl restart ctdb-etcd/;
     for (const [file, says] of [
       ['passwd', /to the user "other",/],
       ['group', /to the group "other",/],
@@ -254,19 +287,62 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     await assertWarned(node, /cannot tell .*old number/);
   });
 
+  for (const [why, drift, environment] of [
+    ['its old group', RENUMBER_GROUP],
+    [
+      'its moved data',
+      `sed -i s/^ctdb-etcd:/gone:/ /etc/passwd; useradd -g ctdb-etcd ctdb-etcd
+      cp -a /var/lib/ctdb-etcd/*/ /var/lib/moved; echo ETCD_DATA_DIR=/var/lib/moved >${KEYS}/local.env`,
+    ],
+    ['its old settings', 'true', ''],
+  ])
+    test(`is not told to stop the member because of ${why} while it could not come back`, async () => {
+      using node = await joined();
+      await node.run(`ln -s etcd /run/bin/named; ${node.join} --etcd /run/bin/named`);
+      await dropPrivileges(node, environment);
+      await node.run(drift);
+      const said = async () => (await node.try('ctdb_etcd_lock check')).stdout;
+      const data = drift.includes('moved') ? '/var/lib/moved' : '/var/lib/ctdb-etcd';
+      for (const needed of ['/run/bin/named', UNIT, `${KEYS}/etcd.env`, `${KEYS}/ca.pem`, data]) {
+        assert.match(await said(), RESTART, needed);
+        await node.run(`mv ${needed} ${needed}.away`);
+        assert.doesNotMatch(await said(), RESTART, needed);
+        await node.run(`mv ${needed}.away ${needed}`);
+      }
+    });
+
+  test("is warned that another group may read a stopped member's key", async () => {
+    using node = await joined();
+    await node.run(`kill -9 $(cat /run/ctdb-etcd.pid); rm /run/ctdb-etcd.pid; ${RENUMBER_GROUP}`);
+    assert.equal(await node.run(READ_AS_OTHER), 'member.pem\n');
+    assert.match((await findings(node)).join('\n'), /^warning joined-at-risk .*group.*member\.pem$/m);
+    await node.renew();
+    await node.run(node.join);
+    assert.equal(await node.run(READ_AS_OTHER), '');
+    await node.run(`${AS_MEMBER} cat ${KEYS}/member.pem`);
+  });
+
+  test("does not leave the old key to the member's old group in a renewal", async () => {
+    using node = await joined();
+    await dropPrivileges(node);
+    await node.run(RENUMBER_GROUP);
+    await node.renew();
+    await node.run(node.join);
+    // The running member needs that one.
+    assert.equal(await node.run(READ_AS_OTHER), 'member.pem\n');
+    await assertWarned(node, /to the group "other",/);
+  });
+
   test("takes the backups of the member's key from a group that has got the member's old number", async () => {
     using node = await joined();
     await node.renew();
     await node.run(node.join);
     assert.deepEqual(await findings(node), []);
     // The chgrp is that of the unit, at the next start.
-    await node.run(
-      `sed -i s/^ctdb-etcd:/other:/ /etc/group; groupadd ctdb-etcd; chgrp ctdb-etcd ${KEYS}/member.pem`,
-    );
-    const readable = `cd ${KEYS}; setpriv --reuid=65534 --regid=other --clear-groups find member.pem* -readable`;
-    assert.equal(await node.run(readable), 'member.pem.~1~\n');
+    await node.run(`${RENUMBER_GROUP}; chgrp ctdb-etcd ${KEYS}/member.pem`);
+    assert.equal(await node.run(READ_AS_OTHER), 'member.pem.~1~\n');
     await assertMended(node, /member\.pem\.~1~$/);
-    assert.equal(await node.run(readable), '');
+    assert.equal(await node.run(READ_AS_OTHER), '');
   });
 
   test('is not taken for one without its user when the name service fails or hangs', async () => {

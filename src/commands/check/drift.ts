@@ -6,11 +6,19 @@ import { PROGRAM } from '../../cli/table.ts';
 import type { CtdbFacts } from '../../inspect/ctdb.ts';
 import type { JoinedRisk } from '../../inspect/joined.ts';
 import { findClosed, findOpenBackups, isOpen, obstacleAt } from '../../setup/access.ts';
-import { SERVICE } from '../../setup/layout.ts';
+import { FILES, SERVICE } from '../../setup/layout.ts';
 import { findDataPlace } from '../../setup/member-data.ts';
 import { findUser, type MemberUser } from '../../setup/member-user.ts';
 import type { NodeFile } from '../../setup/node-files.ts';
-import { findForeignBackups, findForeignData, findTakenIds, IF_STOLEN } from '../../setup/old-ids.ts';
+import {
+  findForeignBackups,
+  findForeignData,
+  findTakenIds,
+  foreignDataRisk,
+  IF_STOLEN,
+  isKeyForeign,
+  takenIdsRisk,
+} from '../../setup/old-ids.ts';
 import { readIfPresent, statIfPresent } from '../../setup/plan.ts';
 import { isMasked } from '../../setup/whole-files.ts';
 
@@ -82,12 +90,14 @@ export async function compareFiles(
  * @param pid that of the member; 0 if none runs
  * @param hasAnswered so it has just read its key
  * @param dataDirectory unless local.env moves it
+ * @param intactness whether its files, its program and its disk are well
  */
 export async function compareUser(
   files: readonly NodeFile[],
   pid: number,
   hasAnswered: boolean,
   dataDirectory: string,
+  intactness: Promise<boolean>,
   run: RunCommand,
 ): Promise<JoinedRisk[]> {
   const user = await findUser(run, pid).catch(asDiagnostic);
@@ -99,30 +109,36 @@ export async function compareUser(
       message: `there is no ${lost.join(' and no ')} ${SERVICE}, so the member cannot start again`,
       remedy: `${JOIN}; if /etc/passwd and /etc/group come from elsewhere, add ${SERVICE} there`,
     });
-  const data: JoinedRisk | undefined = await findDataPlace(dataDirectory)
+  const data = await findDataPlace(dataDirectory)
     .then((place) => findForeignData(place, user, run))
     .catch((error: unknown) => doubt("whose the member's data is", error));
   const hasOldUid = user.running !== undefined && user.running.uid !== user.uid;
   // If that directory is missing or hangs, root hears of it from the search for free space.
-  if (data !== undefined && (data.needsRoot !== false || hasOldUid)) risks.push(data);
-  const [access, backups] = await Promise.all([
+  if ('message' in data && (data.needsRoot !== false || hasOldUid)) risks.push(data);
+  const [access, keys, others] = await Promise.all([
     compareAccess(files, user, hasAnswered, run),
-    compareBackups(user),
+    compareKeys(user, run),
+    findTakenIds(user, run).catch((error: unknown) =>
+      doubt("whether another user has the member's old number", error),
+    ),
   ]);
   risks.push(...access);
-  const taken = await findTakenIds(user, risks.length === 0, run).catch((error: unknown) =>
-    doubt("whether another user has the member's old number", error),
-  );
-  return [...risks, ...(taken ? [taken] : []), ...backups];
+  const isIntact = await intactness;
+  const canRestart = (): boolean => isIntact && risks.length === 0;
+  if (!('message' in data) && data.length > 0) risks.push(foreignDataRisk(data, user, canRestart()));
+  if ('message' in others) risks.push(others);
+  else if (others.length > 0) risks.push(takenIdsRisk(others, canRestart()));
+  return [...risks, ...keys];
 }
 
-async function compareBackups(user: MemberUser): Promise<JoinedRisk[]> {
-  const backups = await findForeignBackups(user).catch(asDiagnostic);
-  if (backups instanceof DiagnosticError)
-    return [doubt("which groups may read the member's old keys", backups)];
-  if (backups.length === 0) return [];
+async function compareKeys(user: MemberUser, run: RunCommand): Promise<JoinedRisk[]> {
+  const found = await Promise.all([isKeyForeign(user, run), findForeignBackups(user)]).catch(asDiagnostic);
+  if (found instanceof DiagnosticError) return [doubt("which groups may read the member's keys", found)];
+  const [hasKey, backups] = found;
+  const keys = hasKey ? [FILES.member, ...backups] : backups;
+  if (keys.length === 0) return [];
   return [
-    { message: `a group other than ${SERVICE} may read ${listed(backups)}`, remedy: `${JOIN}; ${IF_STOLEN}` },
+    { message: `a group other than ${SERVICE} may read ${listed(keys)}`, remedy: `${JOIN}; ${IF_STOLEN}` },
   ];
 }
 

@@ -4,10 +4,11 @@ import { asDiagnostic, DiagnosticError } from '../../base/errors.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { findClosed, findOpenBackups, isOpen, obstacleAt } from '../../setup/access.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { SERVICE } from '../../setup/layout.ts';
+import { FILES, SERVICE } from '../../setup/layout.ts';
 import type { MemberUser } from '../../setup/member-user.ts';
 import { mustRun } from '../../setup/must-run.ts';
 import type { NodeFile } from '../../setup/node-files.ts';
+import { findForeignBackups } from '../../setup/old-ids.ts';
 import { type Plan, statIfPresent } from '../../setup/plan.ts';
 import { isCredential, isMasked, planWholeFile } from '../../setup/whole-files.ts';
 
@@ -19,7 +20,7 @@ export const memberGroupOf =
   async () =>
     running?.gid ?? Number((await mustRun(run, 'getent', 'group', SERVICE)).split(':')[2]);
 
-function planGroup(plan: Plan, path: string, groupOf: GroupOf): void {
+export function planGroup(plan: Plan, path: string, groupOf: GroupOf): void {
   plan.addGroup(`let the member's group read ${path}`, path, groupOf);
 }
 
@@ -50,6 +51,24 @@ export async function planFiles(
     if (text !== undefined && (await planWholeFile(plan, journal, path, text, options))) changed.push(file);
   }
   return changed;
+}
+
+/** The backups of the member's key keep their group, also the one that this run is about to make. */
+export async function planKeyBackups(
+  plan: Plan,
+  user: MemberUser,
+  isRenewed: boolean,
+  run: RunCommand,
+): Promise<void> {
+  const key = isRenewed ? await statIfPresent(FILES.member) : undefined;
+  const hasOldGid = key && [key, user.running ?? key].some(({ gid }) => gid !== 0 && gid !== user.gid);
+  if (hasOldGid !== true && (await findForeignBackups(user)).length === 0) return;
+  plan.steps.push({
+    text: `take the backups of ${FILES.member} from groups other than ${SERVICE}`,
+    apply: async () => {
+      for (const backup of await findForeignBackups(user)) await mustRun(run, 'chgrp', '0', backup);
+    },
+  });
 }
 
 /** Opens to the member what it needs. That comes after `planFiles`, because a closed directory may be all that hides a key. */

@@ -21,20 +21,26 @@ import { bootstrapText, closedBootstrapText, programIn, settingsText } from '../
 import { findUser, type MemberUser, NO_WINBIND } from '../../setup/member-user.ts';
 import { mustRun } from '../../setup/must-run.ts';
 import { filesOf, memberFilesOf } from '../../setup/node-files.ts';
-import { findForeignBackups, findForeignData, findTakenIds } from '../../setup/old-ids.ts';
+import {
+  findForeignData,
+  findTakenIds,
+  foreignDataRisk,
+  isKeyForeign,
+  takenIdsRisk,
+} from '../../setup/old-ids.ts';
 import type { Plan } from '../../setup/plan.ts';
 import { findConflict } from '../../setup/settings-conflict.ts';
 import { readUnit } from '../../setup/systemd.ts';
 import { noteWholeFile, planWholeFile } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
 import { findEtcd } from './etcd-program.ts';
-import { memberGroupOf, planFiles, planMemberAccess } from './files.ts';
-import { surveyOthers } from './live-cluster.ts';
+import { memberGroupOf, planFiles, planGroup, planKeyBackups, planMemberAccess } from './files.ts';
+import { readVersions, surveyOthers } from './live-cluster.ts';
 import { refuseCrashingMember, start } from './member-process.ts';
 import { isStillLearner, planMembership, promote, refuseOtherCluster } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
 import { refuseOutdatedList } from './succession.ts';
-import { checkGuessedEtcd } from './versions.ts';
+import { checkGuessedEtcd, checkVersions } from './versions.ts';
 
 /** @param installed this cluster as of the last complete `join` */
 export async function planMember(
@@ -67,8 +73,11 @@ export async function planMember(
   if (!unit.isRunning) await planOtherEtcd(plan, bundle.node, run);
 
   const isNew = !(await hasLog(place.wal));
-  if (!isNew && options.etcd === undefined && programIn(await plan.read(FILES.unit)) === undefined)
-    await checkGuessedEtcd(program, bundle);
+  if (!isNew && programIn(await plan.read(FILES.unit)) !== program.path) {
+    const versions = await readVersions(bundle);
+    checkVersions(program, versions);
+    if (options.etcd === undefined) checkGuessedEtcd(program, versions, bundle, journal);
+  }
   let isLearner = !isNew && (await isStillLearner(bundle, place));
   if (isNew) {
     // A member without data that systemd keeps restarting must not start halfway through these changes.
@@ -90,8 +99,11 @@ export async function planMember(
   const user = await findUser(insisting(run), unit.pid);
   planUser(plan, user, run);
   const files = memberFilesOf(bundle, program);
-  const changed = await planFiles(plan, journal, files, bundle, memberGroupOf(user, run));
-  for (const backup of await findForeignBackups(user)) plan.addCommand('chgrp', '0', backup);
+  const groupOf = memberGroupOf(user, run);
+  if (await isKeyForeign(user, insisting(run))) planGroup(plan, FILES.member, groupOf);
+  const changed = await planFiles(plan, journal, files, bundle, groupOf);
+  const isRenewed = changed.some(({ path }) => path === FILES.member);
+  await planKeyBackups(plan, user, isRenewed, run);
   await planMemberAccess(plan, filesOf(bundle, program), user, insisting(run));
   // Those steps may be all that a member lacks which keeps exiting.
   const isUnmended = options['dry-run'] && plan.steps.length > 0;
@@ -125,15 +137,15 @@ export async function planMember(
 async function reportOldIds(plan: Plan, place: DataPlace, pid: number, run: RunCommand): Promise<void> {
   const user = await findUser(run, pid);
   const { uid, gid, running } = user;
+  const isSafe = (): boolean => !plan.warnings.some(({ id }) => id === 'joined-at-risk');
   const data = await findForeignData(place, user, run);
-  if (data !== undefined) plan.warnings.push({ id: 'joined-at-risk', ...data });
+  if (data.length > 0) plan.warnings.push({ id: 'joined-at-risk', ...foreignDataRisk(data, user, isSafe()) });
   // A dry run has not created them.
   if (uid === undefined || gid === undefined || running === undefined) return;
-  const canRestart = !plan.warnings.some(({ id }) => id === 'joined-at-risk');
-  const taken = await findTakenIds(user, canRestart, run);
-  if (taken !== undefined) plan.warnings.push({ id: 'joined-at-risk', ...taken });
+  const others = await findTakenIds(user, run);
+  if (others.length > 0) plan.warnings.push({ id: 'joined-at-risk', ...takenIdsRisk(others, isSafe()) });
   // The next new user or group can get the old number.
-  else if (canRestart && (running.uid !== uid || running.gid !== gid)) plan.next.push(RESTART_MEMBER);
+  else if (isSafe() && (running.uid !== uid || running.gid !== gid)) plan.next.push(RESTART_MEMBER);
 }
 
 /** A site can have lost either of user and group. At its next start, the unit hands the member's files to their new numbers. */

@@ -2,13 +2,16 @@
 import { SetupError } from '../../base/errors.ts';
 import { clientUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import type { EtcdProgram } from '../../setup/member-files.ts';
-import { readVersions, type Version } from './live-cluster.ts';
+import type { Journal } from '../../setup/journal.ts';
+import { FILES } from '../../setup/layout.ts';
+import { type EtcdProgram, unitText } from '../../setup/member-files.ts';
+import { digestOf } from '../../setup/whole-files.ts';
+import type { Version } from './live-cluster.ts';
 
 /** NaN for `not_decided`, which a cluster says before it has a quorum. */
 const minorOf = (version = ''): number => Number(/^3\.(\d+)/.exec(version)?.[1]);
 
-/** @throws {SetupError} when a new member with this program does not fit the members that answer */
+/** @throws {SetupError} when a member with this program does not fit the members that answer */
 export function checkVersions({ path, minor }: EtcdProgram, versions: readonly Version[]): void {
   const misfit = versions.find(
     // The cluster's version is that of its oldest member, and never goes back.
@@ -27,14 +30,23 @@ export function checkVersions({ path, minor }: EtcdProgram, versions: readonly V
  * With the unit, the path of the member's etcd is lost. The one in PATH must not upgrade or downgrade it unasked.
  * @throws {SetupError}
  */
-export async function checkGuessedEtcd(program: EtcdProgram, bundle: Bundle): Promise<void> {
-  const versions = await readVersions(bundle);
-  const running = versions.find(({ host }) => host === new URL(clientUrl(bundle.node)).host)?.etcdserver;
-  if (running !== undefined && minorOf(running) !== program.minor)
-    throw new SetupError(
+export function checkGuessedEtcd(
+  program: EtcdProgram,
+  versions: readonly Version[],
+  { node }: Bundle,
+  { wholeFiles }: Journal,
+): void {
+  const unsure = (why: string): SetupError =>
+    new SetupError(
       'join-version',
-      `the member has lost its unit and runs etcd ${running}, but ${program.path} is etcd 3.${program.minor}`,
-      "name the member's binary with --etcd",
+      `the member has lost its unit${why}`,
+      'name the etcd that it is to run with --etcd, also if it is that one',
     );
-  checkVersions(program, versions);
+  const running = versions.find(({ host }) => host === new URL(clientUrl(node)).host)?.etcdserver;
+  if (running !== undefined && minorOf(running) !== program.minor)
+    throw unsure(` and runs etcd ${running}, but ${program.path} is etcd 3.${program.minor}`);
+  // Of a member that does not answer, only the journal knows.
+  const lost = running === undefined ? wholeFiles[FILES.unit]?.written.at(-1) : undefined;
+  if (lost !== undefined && lost !== digestOf(unitText(program)))
+    throw unsure(`, which may have named another etcd than ${program.path}`);
 }
