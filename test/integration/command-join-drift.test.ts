@@ -65,6 +65,8 @@ const dropPrivileges = (node, environment = `set -a; . ${KEYS}/etcd.env`) =>
     ${AS_MEMBER} sleep infinity >/dev/null 2>&1 & echo $! >/run/ctdb-etcd.pid
     until grep -qx sleep /proc/$!/comm; do :; done`);
 
+// The copy belongs to root, as the data of the sandbox's etcd does.
+const MOVE_DATA = `cp -a /var/lib/ctdb-etcd/*/ /var/lib/moved; echo ETCD_DATA_DIR=/var/lib/moved >${KEYS}/local.env`;
 const RENUMBER_GROUP = 'sed -i s/^ctdb-etcd:/other:/ /etc/group; groupadd ctdb-etcd';
 const READ_AS_OTHER = `cd ${KEYS}; setpriv --reuid=65534 --regid=other --clear-groups find member.pem* -readable`;
 
@@ -227,6 +229,27 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     }
   });
 
+  test('is told of an etcd that is too old under the same path, and gets its certificates renewed all the same', async () => {
+    using node = await joined();
+    await node.run('until grep -q \'"cluster-version":"3.5"\' /run/etcd.log; do sleep 0.1; done');
+    await standIn(node, 'named', 'echo etcd Version: 3.5.1');
+    await node.run(`${node.join} --etcd /run/bin/named`);
+    await standIn(node, 'named', 'echo etcd Version: 3.4.23');
+    await node.renew();
+    const { status, stdout, stderr } = await node.try(`${node.join} --etcd /run/bin/named`);
+    assert.match(`${status} ${stderr}`, /^2 .*\[join-version\]/);
+    assert.match(stdout, /update \S+member\.pem/);
+  });
+
+  test('is not told to restart for a new unit while its moved data belongs to another user', async () => {
+    using node = await joined();
+    await dropPrivileges(node);
+    await node.run(`${MOVE_DATA}; rm ${UNIT}`);
+    const said = await node.run(`${node.join} 2>&1`);
+    assert.match(said, /chown/);
+    assert.doesNotMatch(said, /systemctl restart/);
+  });
+
   test('while no member answers, gets a lost unit back only with the etcd that it had', async () => {
     using node = await joined();
     await node.run(`kill -9 $(cat /run/ctdb-etcd.pid); rm /run/ctdb-etcd.pid ${UNIT}
@@ -289,11 +312,7 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
 
   for (const [why, drift, environment] of [
     ['its old group', RENUMBER_GROUP],
-    [
-      'its moved data',
-      `sed -i s/^ctdb-etcd:/gone:/ /etc/passwd; useradd -g ctdb-etcd ctdb-etcd
-      cp -a /var/lib/ctdb-etcd/*/ /var/lib/moved; echo ETCD_DATA_DIR=/var/lib/moved >${KEYS}/local.env`,
-    ],
+    ['its moved data', MOVE_DATA],
     ['its old settings', 'true', ''],
   ])
     test(`is not told to stop the member because of ${why} while it could not come back`, async () => {
@@ -302,7 +321,7 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
       await dropPrivileges(node, environment);
       await node.run(drift);
       const said = async () => (await node.try('ctdb_etcd_lock check')).stdout;
-      const data = drift.includes('moved') ? '/var/lib/moved' : '/var/lib/ctdb-etcd';
+      const data = drift === MOVE_DATA ? '/var/lib/moved' : '/var/lib/ctdb-etcd';
       for (const needed of ['/run/bin/named', UNIT, `${KEYS}/etcd.env`, `${KEYS}/ca.pem`, data]) {
         assert.match(await said(), RESTART, needed);
         await node.run(`mv ${needed} ${needed}.away`);

@@ -17,10 +17,12 @@ const NEW = 'ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION';
 const joinWith = (version) => `printf '#!/bin/sh\\necho etcd Version: ${version}\\n' >/run/named
   chmod 755 /run/named; ctdb_etcd_lock join --etcd /run/named /run/keys/vote.bundle`;
 
+const INIT =
+  'ctdb_etcd_lock init --name FILES --out /run/keys vote=10.0.0.1,etcd-only fs1=10.0.0.2,ctdb-only';
+
 async function memberWith(version) {
   const node = await makeSandbox('10.0.0.1');
-  await node.run(`ctdb_etcd_lock init --name FILES --out /run/keys vote=10.0.0.1,etcd-only fs1=10.0.0.2,ctdb-only
-    ${joinWith(version)}`);
+  await node.run(`${INIT}\n${joinWith(version)}`);
   await waitFor('the member serves', async () => (await node.try('ctdb_etcd_lock status')).status === 1);
   return node;
 }
@@ -65,12 +67,13 @@ describe('local.env', { skip: lacks('sandbox') }, () => {
   });
 
   test('with the other name is only a warning of join with etcd 3.5 and 3.7, which start with it', async () => {
-    using node = await memberWith('3.5.32');
     for (const [version, other] of [
       ['3.5.32', NEW],
       ['3.7.1', OLD],
     ]) {
-      await node.run(`echo ${other}=true >${LOCAL}`);
+      // A new member, because join does not take one from the sandbox's etcd to 3.7.
+      using node = await makeSandbox('10.0.0.1');
+      await node.run(`${INIT}; mkdir /etc/ctdb-etcd; echo ${other}=true >${LOCAL}`);
       assert.match(await node.run(`${joinWith(version)} 2>&1`), /local\.env.*\[join-settings\]/);
     }
   });

@@ -1,6 +1,6 @@
 /** The node's etcd member. A running member is never restarted: another one may be down, and the quorum would go. */
 import type { RunCommand } from '../../base/command.ts';
-import { paste } from '../../base/diagnostic.ts';
+import { adviceText, paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
@@ -8,7 +8,7 @@ import type { Args } from '../../cli/table.ts';
 import { insisting } from '../../setup/ask-ctdb.ts';
 import { writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { FILES, RESTART_MEMBER, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { FILES, NO_RESTART_YET, RESTART_MEMBER, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import {
   checkDataPlace,
   type DataPlace,
@@ -73,7 +73,8 @@ export async function planMember(
   if (!unit.isRunning) await planOtherEtcd(plan, bundle.node, run);
 
   const isNew = !(await hasLog(place.wal));
-  if (!isNew && programIn(await plan.read(FILES.unit)) !== program.path) {
+  const hasNewPath = programIn(await plan.read(FILES.unit)) !== program.path;
+  if (!isNew && hasNewPath) {
     const versions = await readVersions(bundle);
     checkVersions(program, versions);
     if (options.etcd === undefined) checkGuessedEtcd(program, versions, bundle, journal);
@@ -127,6 +128,8 @@ export async function planMember(
       apply: () => promote(bundle, context),
     });
   if (!isNew) plan.checks.push(() => reportOldIds(plan, place, unit.pid, insisting(run)));
+  // The binary can have been replaced under its path. This comes first, because a member with the wrong one keeps exiting.
+  if (!isNew && !hasNewPath) plan.checks.push(async () => checkVersions(program, await readVersions(bundle)));
   if (!isNew && !isLearner && !isUnmended && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
     plan.checks.push(() => refuseCrashingMember(bundle, place, context));
   if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember))
@@ -140,6 +143,9 @@ async function reportOldIds(plan: Plan, place: DataPlace, pid: number, run: RunC
   const isSafe = (): boolean => !plan.warnings.some(({ id }) => id === 'joined-at-risk');
   const data = await findForeignData(place, user, run);
   if (data.length > 0) plan.warnings.push({ id: 'joined-at-risk', ...foreignDataRisk(data, user, isSafe()) });
+  if (!isSafe())
+    for (const [index, next] of plan.next.entries())
+      if (adviceText(next) === adviceText(RESTART_MEMBER)) plan.next[index] = NO_RESTART_YET;
   // A dry run has not created them.
   if (uid === undefined || gid === undefined || running === undefined) return;
   const others = await findTakenIds(user, run);
