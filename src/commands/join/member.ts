@@ -129,7 +129,10 @@ export async function planMember(
     });
   if (!isNew) plan.checks.push(() => reportOldIds(plan, place, unit.pid, insisting(run)));
   // The binary can have been replaced under its path. This comes first, because a member with the wrong one keeps exiting.
-  if (!isNew && !hasNewPath) plan.checks.push(async () => checkVersions(program, await readVersions(bundle)));
+  if (!isNew && !hasNewPath)
+    plan.checks.push(async () => {
+      checkVersions(program, await readVersions(bundle));
+    });
   if (!isNew && !isLearner && !isUnmended && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
     plan.checks.push(() => refuseCrashingMember(bundle, place, context));
   if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember))
