@@ -62,19 +62,13 @@ void describe('CTDB 4.17 while etcd has its own troubles', () => {
     return recoveries;
   };
 
-  /**
-   * Waits until all nodes are OK after the lock was lost, and asserts that CTDB blamed none.
-   *
-   * One ban is the price (`long-ban` in the manual): the leader can read its own last broadcast after it has lost the lock. It then
-   * begins a recovery, and bans itself (samba, `leader_handler` and `do_recovery` in ctdb/server/ctdb_recoverd.c).
-   */
+  /** Waits until all nodes are OK after the lock was lost, and asserts that CTDB blamed none, except by `long-ban`. */
   const assertBack = async (t) => {
     leader = await ctdb.allOk(ctdb.nodes, { unban: true });
     await judge.assertTidy(leader);
     const banned = ctdb.nodes.filter((node) => judge.lines(LONG_BAN, [node]).length > 0);
     for (const node of banned) {
-      const lines = judge.lines(/leader=|lock helper terminated|lock not held|banning credits/, [node]);
-      assert.match(lines.join('\n'), new RegExp(`broadcast, leader=${node.pnn}\n.*lock not held`));
+      assert.ok(judge.hasBannedItself(node), judge.lines(/lock|leader=|[Bb]anning/, [node]).join('\n'));
       t.diagnostic('long-ban: the leader has banned itself after its own broadcast');
     }
     const ownBans = banned.map(({ pnn }) => new RegExp(`^node ${pnn}: Banning node ${pnn} `));

@@ -19,21 +19,12 @@ import { BANNED, FENCED } from './support/log.ts';
 
 const zombiesBelow = (pid) => (processState(pid) === 'Z' ? [pid] : childrenOf(pid).flatMap(zombiesBelow));
 
-/**
- * `long-ban` in the manual: a leader that has lost the lock reads its own last broadcast, begins a recovery and bans itself
- * (samba, `leader_handler` and `do_recovery` in ctdb/server/ctdb_recoverd.c). Load keeps that broadcast longer on its way.
- */
-const hasBannedItself = ({ judge }, node) =>
-  new RegExp(`broadcast, leader=${node.pnn}\n.*lock not held`).test(
-    judge.lines(/leader=|lock helper terminated|lock not held/, [node]).join('\n'),
-  );
-
 /** etcd is silent until each node has failed in two elections, or takes part in no more. */
 const etcdIsAway = (trial) => ({
   fault: () => trial.etcd.members.forEach((member) => trial.hang(member)),
   lasts: () => {
     const hasFailedTwice = (node) => trial.judge.lines(/^Unable to take/, [node]).length >= 2;
-    const isDone = (node) => hasFailedTwice(node) || hasBannedItself(trial, node);
+    const isDone = (node) => hasFailedTwice(node) || trial.judge.hasBannedItself(node);
     return waitFor('elections fail', () => trial.ctdb.nodes.every(isDone), {
       withinMs: 60_000,
       everyMs: 250,
@@ -73,7 +64,7 @@ stage('with the default profile, nobody stops', { profile: 'default' }, (scene) 
     const [mayStop, tolerated] = [[], []];
     const lasts = async () => {
       await script.lasts();
-      if (!hasBannedItself(trial, trial.leader)) return;
+      if (!trial.judge.hasBannedItself(trial.leader)) return;
       test.diagnostic('long-ban: the leader has banned itself after its own broadcast');
       mayStop.push(trial.leader);
       tolerated.push('ban of 300 s');

@@ -54,6 +54,15 @@ export class Judge {
   }
 
   /**
+   * `long-ban` in the manual: a leader that has lost the lock reads its own last broadcast, begins a recovery and bans itself
+   * (samba, `leader_handler` and `do_recovery` in ctdb/server/ctdb_recoverd.c). Load keeps that broadcast longer on its way.
+   */
+  hasBannedItself(node) {
+    const lines = this.lines(/leader=|lock helper terminated|lock not held|banning credits/, [node]);
+    return new RegExp(`broadcast, leader=${node.pnn}\n.*lock not held`).test(lines.join('\n'));
+  }
+
+  /**
    * Resolves to how often CTDB waited for its leader timeout before it started the first helper that took the lock. The time
    * that this helper needed does not count, because it depends on the machine.
    */
