@@ -55,15 +55,6 @@ async function assertKept(revision) {
   assert.equal(now.create_revision, revision, `${now.host} has taken the lock anew, at ${now.since}`);
 }
 
-/**
- * No member still writes to a dead machine at this address. Preparing a real one takes longer than that; a container can be
- * ready in the seconds in which etcd stalls on the removal: rare-cases.md#early-removal.
- */
-const untilNoStreamTo = (address) =>
-  onAll((node) =>
-    node.until(`streams=$(ss -Htn state established sport = :2380 dst ${address}); test -z "$streams"`),
-  );
-
 /** systemd has not had to kill a unit that hung, in any boot. */
 async function assertNoUnitTimedOut() {
   for (const node of nodes) assert.equal(await node.run('journalctl --quiet UNIT_RESULT=timeout'), '');
@@ -185,7 +176,6 @@ describe('Debian 12', () => {
     const [dead] = nodes.splice(host === 'fs3' ? 1 : 2, 1);
     await dead.destroy();
     const node = await addNode('bookworm', dead.name, dead.address);
-    await untilNoStreamTo(dead.address);
     await assert.rejects(withBundle(node, JOIN), /\[join-replace\]/);
     await timed(t, 'from join to healthy', async () => {
       await withBundle(node, pageBlock('sh replace'));

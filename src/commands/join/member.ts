@@ -88,7 +88,7 @@ export async function planMember(
       hasBeenMember: await hasBeenMember(bundle, installed),
       wayBack: await findWayBack(bundle),
     };
-    const entry = await planMembership(plan, bundle, history, program);
+    const entry = await planMembership(plan, bundle, history, program, context);
     await planWholeFile(plan, journal, FILES.bootstrap, bootstrapText(bundle, entry));
     isLearner = entry.isLearner;
   } else if (options.replace && !isLearner)

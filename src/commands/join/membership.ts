@@ -13,6 +13,7 @@ import { type DataPlace, discardCommand } from '../../setup/member-data.ts';
 import type { Bootstrap, EtcdProgram } from '../../setup/member-files.ts';
 import type { Plan, Step } from '../../setup/plan.ts';
 import type { CommandContext } from '../context.ts';
+import { untilStreamUnblocked } from './blocked-stream.ts';
 import {
   changeMembers,
   type Failure,
@@ -79,6 +80,7 @@ export async function planMembership(
   bundle: Bundle,
   history: History,
   program: EtcdProgram,
+  context: CommandContext,
 ): Promise<Entry> {
   const { cluster, node } = bundle;
   const [others, peerAnswers] = await Promise.all([surveyOthers(bundle), probePeers(bundle)]);
@@ -118,10 +120,15 @@ export async function planMembership(
       ]);
     }
     await checkEntry(bundle, view, old, unreachable);
-    if (old !== undefined)
-      plan.steps.push(
-        changeStep(`remove the old member ${memberText(old)} from etcd`, view, 'remove', { ID: old.ID }),
+    if (old !== undefined) {
+      const { text, apply } = changeStep(
+        `remove the old member ${memberText(old)} from etcd`,
+        view,
+        'remove',
+        { ID: old.ID },
       );
+      plan.steps.push({ text, apply: () => untilStreamUnblocked(plan, view, old, context).then(apply) });
+    }
     const learner = { peerURLs: [peerUrl(node)], isLearner: true };
     plan.steps.push(
       changeStep(`add ${node.name} at ${peerUrl(node)} to etcd as a learner`, view, 'add', learner),

@@ -2,7 +2,6 @@
  * Removes the members of retired nodes. A member that the list merely lacks stays: the bundle may be older than that member.
  * A retirement is for good, so no bundle can be too old for it.
  */
-import type { RunCommand } from '../../base/command.ts';
 import { errorText, SetupError } from '../../base/errors.ts';
 import { clientUrl, type Cluster, membersOf, type Node, PEER_PORT } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
@@ -11,6 +10,8 @@ import { KEYS } from '../../config/keys.ts';
 import { callGateway, type GatewayMember } from '../../etcd/gateway.ts';
 import { type HolderRecord, parseHolder } from '../../lock/holder-record.ts';
 import type { Plan } from '../../setup/plan.ts';
+import type { CommandContext } from '../context.ts';
+import { untilStreamUnblocked } from './blocked-stream.ts';
 import { changeMembers, failuresText, memberOf, memberText, survey, type View } from './live-cluster.ts';
 import { START_OVER } from './membership.ts';
 import { refuseRunningNode } from './running-node.ts';
@@ -34,7 +35,7 @@ export async function planRetirement(
   bundle: Bundle,
   installed: Cluster | undefined,
   isDry: boolean,
-  run: RunCommand,
+  context: CommandContext,
 ): Promise<void> {
   const retired = retiredOf(bundle.cluster);
   if (retired.length === 0) return;
@@ -43,7 +44,8 @@ export async function planRetirement(
   for (const node of retired) {
     const member = view && memberOf(node, view);
     const isNews = installed?.nodes.some(({ name, isRetired }) => name === node.name && !isRetired) === true;
-    if (node.hasPnn && (isNews || member !== undefined)) await refuseRunningNode(node, member, bundle, run);
+    if (node.hasPnn && (isNews || member !== undefined))
+      await refuseRunningNode(node, member, bundle, context.run);
   }
   if (view?.hasQuorum !== true) {
     // A cluster that is being set up has no member to remove.
@@ -61,7 +63,7 @@ export async function planRetirement(
   const removal = await examine(bundle, view);
   for (const member of removal?.leaving ?? []) {
     const text = `remove the retired member ${memberText(member)} from etcd`;
-    plan.steps.push({ text, apply: () => remove(member, bundle, view) });
+    plan.steps.push({ text, apply: () => remove(plan, member, bundle, view, context) });
   }
   const obstacle = isDry && removal !== undefined ? await holderObstacle(removal) : undefined;
   if (obstacle !== undefined) plan.warnings.push(obstacle);
@@ -126,7 +128,14 @@ async function holderObstacle({ staying, retired }: Removal): Promise<SetupError
 }
 
 /** Looks at the cluster again, because other steps and other nodes may have changed it since the plan. */
-async function remove({ ID }: GatewayMember, bundle: Bundle, { gateway }: View): Promise<void> {
+async function remove(
+  plan: Plan,
+  member: GatewayMember,
+  bundle: Bundle,
+  { gateway }: View,
+  context: CommandContext,
+): Promise<void> {
+  const { ID } = member;
   const failed = (reason: string): SetupError =>
     new SetupError(
       'join-quorum',
@@ -141,6 +150,7 @@ async function remove({ ID }: GatewayMember, bundle: Bundle, { gateway }: View):
   const obstacle = await holderObstacle({ ...removal, retired });
   if (obstacle !== undefined) throw obstacle;
   const [successor] = removal.staying;
+  if (retired.length === 0) await untilStreamUnblocked(plan, successor, member, context);
   try {
     // A raft leader that is removed leaves etcd without one until the next election.
     if (

@@ -1,0 +1,81 @@
+// `join` removes a dead member only when the raft leader does not hang in a write to it. etcd would stall until that ends.
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { makeSite } from '../support/join-network.ts';
+import { lacks } from '../support/namespaces.ts';
+import { waitFor } from '../support/wait.ts';
+
+const THREE = ['fs1=10.0.0.1', 'fs2=10.0.0.2', 'fs3=10.0.0.3'];
+// The lines of etcd 3.4, and of later releases.
+const STREAM_LOST = /lost the TCP .*Message writer|lost TCP streaming.*"stream-writer-type":"stream Message"/;
+const REMOVAL = /stopping (remote )?peer/;
+
+/** Three members. Then fs3 loses its data, and the others get no packet of its streams any more. */
+async function withDeadMember(site, prepare) {
+  await site.init(...THREE);
+  const nodes = await Promise.all(THREE.map((text) => site.addNode(...text.split('='))));
+  await Promise.all(nodes.map((node) => node.run(`${prepare(node)}; ${node.join}`)));
+  await Promise.all(nodes.map((node) => node.untilServing()));
+  const [fs1, fs2, fs3] = nodes;
+  await fs3.run(`for port in $(ss -Htn dport = :2380 | awk '{ sub(/.*:/, "", $4); print $4 }'); do
+    ip rule add ipproto tcp sport $port blackhole; done`);
+  await fs3.stopMember();
+  await fs3.run('rm -r /var/lib/ctdb-etcd/*');
+  await Promise.all([fs1, fs2].map((node) => node.untilServing()));
+  return nodes;
+}
+
+async function hasFullStream(node) {
+  const sockets = await node.run('ss -Htnm sport = :2380 dst 10.0.0.3');
+  return [...sockets.matchAll(/tb(\d+),f\d+,w(\d+)/g)].some(([, size, used]) => Number(used) >= Number(size));
+}
+
+const ways = {
+  retired: async (site, [fs1]) => {
+    await site.init(...THREE.with(2, `${THREE[2]},retired`));
+    return () => fs1.try(fs1.join);
+  },
+  replaced: async (site, nodes) => () => nodes[2].try(`${nodes[2].join} --replace`),
+};
+
+describe('a dead member', { skip: lacks('sandbox'), concurrency: 4 }, () => {
+  for (const [way, prepare] of Object.entries(ways))
+    test(`is ${way} only after the write that blocks has ended`, async () => {
+      using site = await makeSite();
+      // Full after about 10 s.
+      const nodes = await withDeadMember(site, () => 'echo 4096 16384 16384 >/proc/sys/net/ipv4/tcp_wmem');
+      const join = await prepare(site, nodes);
+      const findBlocked = async () => {
+        for (const node of nodes.slice(0, 2)) if (await hasFullStream(node)) return node;
+      };
+      const leader = await waitFor('a stream is full', findBlocked, { withinMs: 60_000, everyMs: 100 });
+
+      const { status, stdout, stderr } = await join();
+      assert.equal(status, 0, stderr);
+      assert.doesNotMatch(stderr, /\[join-quorum\]/);
+      assert.match(stdout, /remove the \w+ member fs3/);
+      const log = await leader.run(`until grep -qE '${REMOVAL.source}' /run/etcd.log; do sleep 0.1; done
+        cat /run/etcd.log`);
+      assert.match(log.split(REMOVAL)[0], STREAM_LOST);
+    });
+
+  test('is removed without that wait while the writes still pass', async () => {
+    using site = await makeSite();
+    const nodes = await withDeadMember(site, () => 'echo 4096 4000000 4000000 >/proc/sys/net/ipv4/tcp_wmem');
+    const { status, stdout, stderr } = await (await ways.retired(site, nodes))();
+    assert.equal(status, 0, stderr);
+    assert.doesNotMatch(stderr, /\[join-quorum\]/);
+    assert.match(stdout, /remove the retired member fs3/);
+  });
+
+  test('is removed with a warning if the raft leader cannot be asked', async () => {
+    using site = await makeSite();
+    const hide = ({ address }) =>
+      `mkdir /etc/ctdb-etcd; echo ETCD_ADVERTISE_CLIENT_URLS=https://${address}:9 >/etc/ctdb-etcd/local.env`;
+    const nodes = await withDeadMember(site, hide);
+    const { status, stdout, stderr } = await (await ways.replaced(site, nodes))();
+    assert.equal(status, 0, stderr);
+    assert.match(stderr, /fs3 .*:9 [^]*\[join-quorum\]/);
+    assert.match(stdout, /remove the old member fs3[^]*promote/);
+  });
+});
