@@ -236,7 +236,11 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     await node.run(`${node.join} --etcd /run/bin/named`);
     await standIn(node, 'named', 'echo etcd Version: 3.4.23');
     await node.renew();
+    // With a good etcd, the remedy for this is a restart.
+    await dropPrivileges(node);
+    await node.run(RENUMBER_GROUP);
     const { status, stdout, stderr } = await node.try(`${node.join} --etcd /run/bin/named`);
+    assert.doesNotMatch(stderr, RESTART);
     assert.match(`${status} ${stderr}`, /^2 .*\[join-version\]/);
     assert.match(stdout, /update \S+member\.pem/);
   });

@@ -249,6 +249,20 @@ describe('members', { skip: lacks('sandbox'), concurrency: 3 }, () => {
     await assertRefused(fs3, 'join-removed', 'ctdb_etcd_lock join fs3.bundle');
   });
 
+  test('a stopped member is not started with an etcd that the others could not run beside', async () => {
+    using site = await makeSite();
+    await site.init(...THREE);
+    const [fs1, fs2, fs3] = await addNodes(site, THREE);
+    await Promise.all([fs1, fs2, fs3].map((node) => node.run(node.join)));
+    await untilServing([fs1, fs2, fs3]);
+    await fs3.stopMember();
+    await fs3.run(`printf '#!/bin/sh\\necho etcd Version: 3.99.0' >/run/later; chmod 755 /run/later
+      mount --bind /run/later /run/bin/etcd`);
+    const { status, stderr } = await fs3.try(fs3.join);
+    assert.ok(status === 2 && stderr.includes('[join-version]'), stderr);
+    await fs3.run('test ! -e /run/ctdb-etcd.pid');
+  });
+
   test('an etcd that another user can exchange is not run, and a log that local.env moves is found', async () => {
     using site = await makeSite();
     await site.init(THREE[0]);

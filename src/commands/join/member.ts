@@ -108,8 +108,12 @@ export async function planMember(
   await planMemberAccess(plan, filesOf(bundle, program), user, insisting(run));
   // Those steps may be all that a member lacks which keeps exiting.
   const isUnmended = options['dry-run'] && plan.steps.length > 0;
+  // The binary can have been replaced under its path. That must not keep certificates from being renewed.
+  const checkProgram = async (): Promise<void> => {
+    if (!isNew && !hasNewPath) checkVersions(program, await readVersions(bundle));
+  };
   if (isNew || !unit.isRunning || !unit.isEnabled) {
-    const apply = (): Promise<void> => start(bundle, place.wal, context);
+    const apply = (): Promise<void> => checkProgram().then(() => start(bundle, place.wal, context));
     plan.steps.push({ text: `enable and start ${SERVICE}.service`, apply });
   }
   const closed = closedBootstrapText(bundle);
@@ -127,12 +131,9 @@ export async function planMember(
       text: 'promote the learner, once it has caught up',
       apply: () => promote(bundle, context),
     });
+  // First, because a member with the wrong binary does not survive a restart.
+  plan.checks.push(checkProgram);
   if (!isNew) plan.checks.push(() => reportOldIds(plan, place, unit.pid, insisting(run)));
-  // The binary can have been replaced under its path. This comes first, because a member with the wrong one keeps exiting.
-  if (!isNew && !hasNewPath)
-    plan.checks.push(async () => {
-      checkVersions(program, await readVersions(bundle));
-    });
   if (!isNew && !isLearner && !isUnmended && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
     plan.checks.push(() => refuseCrashingMember(bundle, place, context));
   if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember))
