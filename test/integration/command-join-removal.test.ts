@@ -18,16 +18,38 @@ async function withDeadMember(site, prepare) {
   await Promise.all(nodes.map((node) => node.untilServing()));
   const [fs1, fs2, fs3] = nodes;
   await fs3.run(`for port in $(ss -Htn dport = :2380 | awk '{ sub(/.*:/, "", $4); print $4 }'); do
-    ip rule add ipproto tcp sport $port blackhole; done`);
+    ip rule add ipproto tcp sport $port dport 2380 blackhole; done`);
   await fs3.stopMember();
   await fs3.run('rm -r /var/lib/ctdb-etcd/*');
   await Promise.all([fs1, fs2].map((node) => node.untilServing()));
   return nodes;
 }
 
-async function hasFullStream(node) {
-  const sockets = await node.run('ss -Htnm sport = :2380 dst 10.0.0.3');
-  return [...sockets.matchAll(/tb(\d+),f\d+,w(\d+)/g)].some(([, size, used]) => Number(used) >= Number(size));
+/** The bytes that wait in a full stream to fs3. A few heartbeats still fit into its last packet. */
+async function fullQueueOf(node) {
+  const sockets = await node.run('ss -HtnmO state established sport = :2380 dst 10.0.0.3');
+  const streams = [...sockets.matchAll(/^\d+ +(\d+) .*tb(\d+),f\d+,w(\d+)/gm)];
+  return streams.find(([, , size, used]) => Number(used) >= Number(size))?.[1];
+}
+
+/** Resolves to the node whose full stream has taken nothing for five heartbeats. */
+function untilBlocked(nodes) {
+  let before = [];
+  const findBlocked = async () => {
+    const queues = await Promise.all(nodes.map(fullQueueOf));
+    const blocked = nodes.find((_, index) => queues[index] !== undefined && queues[index] === before[index]);
+    before = queues;
+    return blocked;
+  };
+  return waitFor('a write blocks', findBlocked, { withinMs: 60_000, everyMs: 500 });
+}
+
+/** What the node's member has logged before the removal. */
+async function logBeforeRemoval(node) {
+  const log = await node.run(
+    `until grep -qE '${REMOVAL.source}' /run/etcd.log; do sleep 0.1; done; cat /run/etcd.log`,
+  );
+  return log.split(REMOVAL)[0];
 }
 
 const ways = {
@@ -45,18 +67,13 @@ describe('a dead member', { skip: lacks('sandbox'), concurrency: 4 }, () => {
       // Full after about 10 s.
       const nodes = await withDeadMember(site, () => 'echo 4096 16384 16384 >/proc/sys/net/ipv4/tcp_wmem');
       const join = await prepare(site, nodes);
-      const findBlocked = async () => {
-        for (const node of nodes.slice(0, 2)) if (await hasFullStream(node)) return node;
-      };
-      const leader = await waitFor('a stream is full', findBlocked, { withinMs: 60_000, everyMs: 100 });
+      const leader = await untilBlocked(nodes.slice(0, 2));
 
       const { status, stdout, stderr } = await join();
       assert.equal(status, 0, stderr);
       assert.doesNotMatch(stderr, /\[join-quorum\]/);
       assert.match(stdout, /remove the \w+ member fs3/);
-      const log = await leader.run(`until grep -qE '${REMOVAL.source}' /run/etcd.log; do sleep 0.1; done
-        cat /run/etcd.log`);
-      assert.match(log.split(REMOVAL)[0], STREAM_LOST);
+      assert.match(await logBeforeRemoval(leader), STREAM_LOST);
     });
 
   test('is removed without that wait while the writes still pass', async () => {
@@ -66,6 +83,7 @@ describe('a dead member', { skip: lacks('sandbox'), concurrency: 4 }, () => {
     assert.equal(status, 0, stderr);
     assert.doesNotMatch(stderr, /\[join-quorum\]/);
     assert.match(stdout, /remove the retired member fs3/);
+    for (const node of nodes.slice(0, 2)) assert.doesNotMatch(await logBeforeRemoval(node), STREAM_LOST);
   });
 
   test('is removed with a warning if the raft leader cannot be asked', async () => {

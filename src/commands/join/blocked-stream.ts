@@ -17,8 +17,10 @@ import { memberText, type View } from './live-cluster.ts';
 const WAIT_TIMEOUT_MS = 20_000;
 // Two of raft's heartbeats.
 const POLL_MS = 200;
-// A second stream counts into the same number, with a message every 1.7 s. So one rise says nothing.
-const RISES = 3;
+// Heartbeats make 500 bytes a second. A second stream counts into the same number, with 30 bytes every 1.7 s and with
+// each write to etcd. So only a steady flow says something.
+const LEAST_BYTES_PER_MS = 0.1;
+const STEADY_POLLS = 3;
 
 /** What the raft leader has sent to a member, and how many messages it has given up. */
 interface Sent {
@@ -69,26 +71,26 @@ export async function untilStreamUnblocked(
 ): Promise<void> {
   const deadlineMs = clock.now() + WAIT_TIMEOUT_MS;
   let before: Sent | undefined;
-  let rises = 0;
-  let reason = '';
+  let [beforeMs, steadyPolls] = [0, 0];
+  let reason = 'it sends too little';
   while (clock.now() < deadlineMs) {
+    const sent = await readSent(gateway, member).catch((error: unknown) => errorText(error));
     if (interrupted.aborted)
       throw new SetupError('join-interrupted', 'interrupted', 'repeat the command to finish');
-    try {
-      const sent = await readSent(gateway, member);
-      if (sent === undefined) return;
+    if (sent === undefined) return;
+    if (typeof sent === 'string') [before, reason] = [undefined, sent];
+    else {
       if (before?.leader !== sent.leader) before = sent;
-      rises = sent.bytes > before.bytes ? rises + 1 : 0;
-      if (rises === RISES || sent.failures > before.failures) return;
-      [before, reason] = [sent, 'it sends too little'];
-    } catch (error) {
-      [before, reason] = [undefined, errorText(error)];
+      const isFlowing = sent.bytes - before.bytes > (clock.now() - beforeMs) * LEAST_BYTES_PER_MS;
+      steadyPolls = isFlowing ? steadyPolls + 1 : 0;
+      if (steadyPolls === STEADY_POLLS || sent.failures > before.failures) return;
+      [before, beforeMs] = [sent, clock.now()];
     }
     await delay(POLL_MS);
   }
   plan.warnings.push({
     id: 'join-quorum',
-    message: `cannot tell whether the raft leader was ready to remove ${memberText(member)}: ${reason}; if not, the lock was lost for some seconds`,
+    message: `cannot tell whether the raft leader was ready to remove ${memberText(member)}: ${reason}; if it was not, a removal costs the lock for some seconds`,
     remedy: ['to see that it is held, run', paste(`${PROGRAM} status`)],
   });
 }
