@@ -68,6 +68,9 @@ describe('a dead member', { skip: lacks('sandbox'), concurrency: 4 }, () => {
       const nodes = await withDeadMember(site, () => 'echo 4096 16384 16384 >/proc/sys/net/ipv4/tcp_wmem');
       const join = await prepare(site, nodes);
       const leader = await untilBlocked(nodes.slice(0, 2));
+      // These writes reach the dead member's other stream, and must not pass for heartbeats.
+      await leader.run(`. /etc/ctdb-etcd/etcdctl.sh; export ETCDCTL_ENDPOINTS=https://${leader.address}:2379
+        setsid -f sh -c 'for i in $(seq 30); do etcdctl put x $i; sleep 0.1; done' >/dev/null 2>&1`);
 
       const { status, stdout, stderr } = await join();
       assert.equal(status, 0, stderr);

@@ -17,17 +17,24 @@ import { memberText, type View } from './live-cluster.ts';
 const WAIT_TIMEOUT_MS = 20_000;
 // Two of raft's heartbeats.
 const POLL_MS = 200;
-// Heartbeats make 500 bytes a second. A second stream counts into the same number, with 30 bytes every 1.7 s and with
-// each write to etcd. So only a steady flow says something.
-const LEAST_BYTES_PER_MS = 0.1;
-const STEADY_POLLS = 3;
+// Raft's heartbeats make 500 bytes a second. A second stream counts into the same number, with 30 bytes every 1.7 s.
+const LEAST_BYTES_PER_MS = 0.2;
+// One poll can see a write to etcd that is sent, and not yet committed.
+const STEADY_POLLS = 2;
 
-/** What the raft leader has sent to a member, and how many messages it has given up. */
+/** The raft leader's counters. */
 interface Sent {
   readonly leader: string;
+  readonly commits: number;
+  /** To the member. */
   readonly bytes: number;
+  /** Messages to the member that were given up. */
   readonly failures: number;
 }
+
+/** Writes to etcd take the second stream, so a poll with one says nothing of the heartbeats. */
+const hasHeartbeats = (before: Sent, after: Sent, tookMs: number): boolean =>
+  after.commits === before.commits && after.bytes - before.bytes > tookMs * LEAST_BYTES_PER_MS;
 
 /** Undefined if the member is gone, because `join` on another node was quicker. */
 async function readSent(gateway: Gateway, { ID }: GatewayMember): Promise<Sent | undefined> {
@@ -35,7 +42,7 @@ async function readSent(gateway: Gateway, { ID }: GatewayMember): Promise<Sent |
   if (!members.some((one) => one.ID === ID)) return undefined;
   const { leader } = await callGateway(gateway, '/v3/maintenance/status', {});
   const url = members.find((one) => one.ID === leader)?.clientURLs?.[0];
-  if (url === undefined) throw new Error('there is none');
+  if (url === undefined) throw new Error('etcd has no raft leader');
   const { hostname, port } = new URL(url);
   const { status, body } = await httpRequest({
     host: hostname.replace(/^\[|\]$/g, ''),
@@ -48,14 +55,20 @@ async function readSent(gateway: Gateway, { ID }: GatewayMember): Promise<Sent |
   });
   if (status !== 200) throw new Error(`HTTP status ${status}`);
   // A counter appears with its first count.
-  const count = (name: string): number => {
-    const line = new RegExp(
-      `^etcd_network_peer_sent_${name}_total\\{To="${BigInt(ID).toString(16)}"\\} (\\S+)`,
-      'm',
+  const count = (name: string): number =>
+    Number(
+      body
+        .split('\n')
+        .find((line) => line.startsWith(`${name} `))
+        ?.slice(name.length) ?? 0,
     );
-    return Number(line.exec(body)?.[1] ?? 0);
+  const to = `{To="${BigInt(ID).toString(16)}"}`;
+  return {
+    leader: url,
+    commits: count('etcd_server_proposals_committed_total'),
+    bytes: count(`etcd_network_peer_sent_bytes_total${to}`),
+    failures: count(`etcd_network_peer_sent_failures_total${to}`),
   };
-  return { leader: url, bytes: count('bytes'), failures: count('failures') };
 }
 
 /**
@@ -72,7 +85,7 @@ export async function untilStreamUnblocked(
   const deadlineMs = clock.now() + WAIT_TIMEOUT_MS;
   let before: Sent | undefined;
   let [beforeMs, steadyPolls] = [0, 0];
-  let reason = 'it sends too little';
+  let reason = 'its counters show no heartbeats';
   while (clock.now() < deadlineMs) {
     const sent = await readSent(gateway, member).catch((error: unknown) => errorText(error));
     if (interrupted.aborted)
@@ -81,8 +94,7 @@ export async function untilStreamUnblocked(
     if (typeof sent === 'string') [before, reason] = [undefined, sent];
     else {
       if (before?.leader !== sent.leader) before = sent;
-      const isFlowing = sent.bytes - before.bytes > (clock.now() - beforeMs) * LEAST_BYTES_PER_MS;
-      steadyPolls = isFlowing ? steadyPolls + 1 : 0;
+      steadyPolls = hasHeartbeats(before, sent, clock.now() - beforeMs) ? steadyPolls + 1 : 0;
       if (steadyPolls === STEADY_POLLS || sent.failures > before.failures) return;
       [before, beforeMs] = [sent, clock.now()];
     }
@@ -90,7 +102,10 @@ export async function untilStreamUnblocked(
   }
   plan.warnings.push({
     id: 'join-quorum',
-    message: `cannot tell whether the raft leader was ready to remove ${memberText(member)}: ${reason}; if it was not, a removal costs the lock for some seconds`,
-    remedy: ['to see that it is held, run', paste(`${PROGRAM} status`)],
+    message: `cannot tell whether the raft leader hangs in a write to ${memberText(member)}: ${reason}`,
+    remedy: [
+      'a removal at such a moment costs the lock for some seconds; to see that it is held, run',
+      paste(`${PROGRAM} status`),
+    ],
   });
 }
