@@ -1,6 +1,7 @@
 // `join` removes a dead member only when the raft leader does not hang in a write to it. etcd would stall until that ends.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { makeSite } from '../support/join-network.ts';
 import { lacks } from '../support/namespaces.ts';
 import { waitFor } from '../support/wait.ts';
@@ -52,6 +53,17 @@ async function logBeforeRemoval(node) {
   return log.split(REMOVAL)[0];
 }
 
+/** Ten writes a second from one process. On a busy machine, an `etcdctl` for each would leave gaps. */
+function keepWriting(node) {
+  const script = `const [ca, cert] = process.argv.slice(1).map((path) => fs.readFileSync(path));
+    const options = { method: 'POST', ca, cert, key: cert };
+    const put = () => https.request('https://${node.address}:2379/v3/kv/put', options, (reply) => reply.resume());
+    setInterval(() => put().on('error', () => {}).end('{"key":"eA=="}'), 100);`;
+  return node.run(`. /etc/ctdb-etcd/etcdctl.sh
+    setsid -f ${shellWord(process.execPath)} -e ${shellWord(script)} $ETCDCTL_CACERT $ETCDCTL_CERT >/dev/null 2>&1
+    until etcdctl get x | grep -q x; do sleep 0.1; done`);
+}
+
 const ways = {
   retired: async (site, [fs1]) => {
     await site.init(...THREE.with(2, `${THREE[2]},retired`));
@@ -60,7 +72,7 @@ const ways = {
   replaced: async (site, nodes) => () => nodes[2].try(`${nodes[2].join} --replace`),
 };
 
-describe('a dead member', { skip: lacks('sandbox'), concurrency: 4 }, () => {
+describe('a dead member', { skip: lacks('sandbox'), concurrency: 6 }, () => {
   for (const [way, prepare] of Object.entries(ways))
     test(`is ${way} only after the write that blocks has ended`, async () => {
       using site = await makeSite();
@@ -88,6 +100,28 @@ describe('a dead member', { skip: lacks('sandbox'), concurrency: 4 }, () => {
     assert.match(stdout, /remove the retired member fs3/);
     for (const node of nodes.slice(0, 2)) assert.doesNotMatch(await logBeforeRemoval(node), STREAM_LOST);
   });
+
+  for (const [way, prepare] of Object.entries(ways))
+    test(`is not ${way} while writes hide the heartbeats, but when its stream has ended`, async () => {
+      using site = await makeSite();
+      const nodes = await withDeadMember(
+        site,
+        () => 'echo 4096 4000000 4000000 >/proc/sys/net/ipv4/tcp_wmem',
+      );
+      const join = await prepare(site, nodes);
+      const [fs1, fs2] = nodes;
+      await keepWriting(fs1);
+
+      const refused = await join();
+      assert.ok(refused.status === 2 && refused.stderr.includes('[join-quorum]'), refused.stderr);
+      assert.match(await fs1.etcdctl('member list'), /fs3/);
+
+      for (const node of [fs1, fs2]) await node.run('ss -K sport = :2380 dst 10.0.0.3');
+      const { status, stdout, stderr } = await join();
+      assert.equal(status, 0, stderr);
+      assert.doesNotMatch(stderr, /\[join-quorum\]/);
+      assert.match(stdout, /remove the \w+ member fs3/);
+    });
 
   test('is removed with a warning if the raft leader cannot be asked', async () => {
     using site = await makeSite();

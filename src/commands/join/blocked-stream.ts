@@ -62,10 +62,12 @@ async function readSent(gateway: Gateway, { ID }: GatewayMember): Promise<Sent |
         .find((line) => line.startsWith(`${name} `))
         ?.slice(name.length) ?? 0,
     );
+  const commits = count('etcd_server_proposals_committed_total');
+  if (commits === 0) throw new Error(`${url} does not count its commits`);
   const to = `{To="${BigInt(ID).toString(16)}"}`;
   return {
     leader: url,
-    commits: count('etcd_server_proposals_committed_total'),
+    commits,
     bytes: count(`etcd_network_peer_sent_bytes_total${to}`),
     failures: count(`etcd_network_peer_sent_failures_total${to}`),
   };
@@ -73,8 +75,8 @@ async function readSent(gateway: Gateway, { ID }: GatewayMember): Promise<Sent |
 
 /**
  * Resolves when the raft leader's writes to this member pass, or fail. The removal has to follow at once.
- * If that cannot be told there is a warning, because a dead member has to go all the same.
- * @throws {SetupError} when interrupted
+ * If the raft leader cannot be asked there is a warning, because a dead member has to go all the same.
+ * @throws {SetupError} when interrupted, or when the counters show neither. That ends with the stream, whose failures then count.
  */
 export async function untilStreamUnblocked(
   plan: Plan,
@@ -85,7 +87,7 @@ export async function untilStreamUnblocked(
   const deadlineMs = clock.now() + WAIT_TIMEOUT_MS;
   let before: Sent | undefined;
   let [beforeMs, steadyPolls] = [0, 0];
-  let reason = 'its counters show no heartbeats';
+  let [hasCompared, reason] = [false, 'it answers too slowly'];
   while (clock.now() < deadlineMs) {
     const sent = await readSent(gateway, member).catch((error: unknown) => errorText(error));
     if (interrupted.aborted)
@@ -93,16 +95,24 @@ export async function untilStreamUnblocked(
     if (sent === undefined) return;
     if (typeof sent === 'string') [before, reason] = [undefined, sent];
     else {
-      if (before?.leader !== sent.leader) before = sent;
+      if (before?.leader === sent.leader) hasCompared = true;
+      else before = sent;
       steadyPolls = hasHeartbeats(before, sent, clock.now() - beforeMs) ? steadyPolls + 1 : 0;
       if (steadyPolls === STEADY_POLLS || sent.failures > before.failures) return;
       [before, beforeMs] = [sent, clock.now()];
     }
     await delay(POLL_MS);
   }
+  const doubt = `cannot tell whether the raft leader hangs in a write to ${memberText(member)}`;
+  if (hasCompared)
+    throw new SetupError(
+      'join-quorum',
+      `${doubt}, because etcd is busy; a removal could cost the lock, so that member stays for now`,
+      'repeat the command in some minutes, when etcd has given up its connection to that member',
+    );
   plan.warnings.push({
     id: 'join-quorum',
-    message: `cannot tell whether the raft leader hangs in a write to ${memberText(member)}: ${reason}`,
+    message: `${doubt}: ${reason}`,
     remedy: [
       'a removal at such a moment costs the lock for some seconds; to see that it is held, run',
       paste(`${PROGRAM} status`),
