@@ -2,14 +2,12 @@
  * How a member without data gets into its cluster. The first members start it, once. Any later one comes as a learner, which
  * has no vote and so cannot cost the quorum. That includes a member that has lost its data: it has forgotten its votes.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { type Advice, paste } from '../../base/diagnostic.ts';
 import { errorText, SetupError } from '../../base/errors.ts';
 import { hasFirstMembers, membersOf, PEER_PORT, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { GatewayMember } from '../../etcd/gateway.ts';
-import { MEMBER_LOG, STATE_DIRECTORY } from '../../setup/layout.ts';
-import { type DataPlace, discardCommand } from '../../setup/member-data.ts';
+import { STATE_DIRECTORY } from '../../setup/layout.ts';
 import type { Bootstrap, EtcdProgram } from '../../setup/member-files.ts';
 import type { Plan, Step } from '../../setup/plan.ts';
 import type { CommandContext } from '../context.ts';
@@ -30,7 +28,6 @@ import {
 import { refuseOutdatedList } from './succession.ts';
 import { checkVersions } from './versions.ts';
 
-const CATCH_UP_TIMEOUT_MS = 60_000;
 export const START_OVER = 'follow "Start over" in the manual';
 
 export interface History {
@@ -194,60 +191,4 @@ function changeStep(text: string, view: View, change: 'add' | 'remove', body: ob
       throw new SetupError('join-quorum', `etcd did not ${change} the member: ${errorText(error)}`, remedy);
     });
   return { text, apply };
-}
-
-/**
- * Whether a member that has its data is still a learner, because its `join` was interrupted.
- * @throws {SetupError} when the cluster has removed it
- */
-export async function isStillLearner(bundle: Bundle, place: DataPlace): Promise<boolean> {
-  // If nobody answers, certificates can still be renewed, and `reportPeers` tells of it.
-  const [view] = (await surveyOthers(bundle)).views;
-  if (view?.hasQuorum !== true) return false;
-  const own = memberOf(bundle.node, view);
-  if (own?.peerURLs?.includes(peerUrl(bundle.node)) === true) return own.isLearner === true;
-  throw new SetupError('join-removed', 'the member on this node has been removed from the cluster', [
-    `if ${bundle.node.name} is retired or replaced, run leave; to bring it back, run`,
-    discardCommand(place),
-    'and repeat join with --replace',
-  ]);
-}
-
-/** Gives the learner its vote. etcd refuses that until the learner has caught up with the raft leader. */
-export async function promote(bundle: Bundle, { clock, interrupted }: CommandContext): Promise<void> {
-  const deadlineMs = clock.now() + CATCH_UP_TIMEOUT_MS;
-  let view: View | undefined;
-  for (;;) {
-    try {
-      // After a failure the outcome is unknown, so the list is read again.
-      view = (await (view === undefined ? surveyOthers(bundle) : survey([view.gateway.url], bundle)))
-        .views[0];
-      if (view?.hasQuorum !== true) throw new Error('no majority of the members answers');
-      const own = memberOf(bundle.node, view);
-      if (own === undefined) throw new Error('it is not in the list of members');
-      if (own.isLearner === true) await changeMembers(view, 'promote', { ID: own.ID });
-      return;
-    } catch (error) {
-      if (clock.now() > deadlineMs || interrupted.aborted)
-        throw new SetupError('join-learner', `the new member has no vote yet: ${errorText(error)}`, [
-          `open port ${PEER_PORT} of this node to the other members, and see`,
-          MEMBER_LOG,
-          'then repeat join',
-        ]);
-    }
-    await delay(500);
-  }
-}
-
-/** A member that waits for its peers does not answer its clients, so every other message would name their port. */
-export async function reportPeers(plan: Plan, bundle: Bundle, command: string): Promise<void> {
-  const failures = (await probePeers(bundle)).filter((one) => 'reason' in one);
-  if (failures.length === 0) return;
-  const count = membersOf(bundle.cluster).length;
-  const waits = count - failures.length <= count / 2;
-  const message = `this member ${waits ? 'waits for its peers' : 'does not reach all its peers'} at ${failuresText(failures)}`;
-  const remedy = `run ${command} there; if that is done, open port ${PEER_PORT} between the members`;
-  // Until all nodes have joined, that is as it should be.
-  if (failures.every(({ kind }) => kind === 'refused')) plan.next.unshift(`${message}: ${remedy}`);
-  else plan.warnings.push({ id: 'join-peers', message, remedy });
 }
