@@ -15,6 +15,15 @@ const PROXY = 'export https_proxy=http://127.0.0.1:9 HTTPS_PROXY=http://127.0.0.
 const addNodes = (site, list) => Promise.all(list.map((text) => site.addNode(...text.split('='))));
 const untilServing = (nodes) => Promise.all(nodes.map((node) => node.untilServing()));
 
+async function withLastStopped(site) {
+  await site.init(...THREE);
+  const nodes = await addNodes(site, THREE);
+  await Promise.all(nodes.map((node) => node.run(node.join)));
+  await untilServing(nodes);
+  await nodes.at(-1).stopMember();
+  return nodes;
+}
+
 /** The cluster ID, and the members as `NAME`, `NAME learner` or ` learner`. */
 async function listOn(node) {
   const fields = await node.etcdctl('member list -w fields');
@@ -238,11 +247,7 @@ describe('members', { skip: lacks('sandbox'), concurrency: 3 }, () => {
 
   test('a member that etcd has removed is not taken for one that waits', async () => {
     using site = await makeSite();
-    await site.init(...THREE);
-    const [fs1, fs2, fs3] = await addNodes(site, THREE);
-    await Promise.all([fs1, fs2, fs3].map((node) => node.run(node.join)));
-    await untilServing([fs1, fs2, fs3]);
-    await fs3.stopMember();
+    const [fs1, , fs3] = await withLastStopped(site);
     await fs3.run(`cp ${site.directory}/fs3.bundle .`);
     await site.init(...THREE.with(2, `${THREE[2]},retired`));
     await fs1.run(fs1.join);
@@ -251,11 +256,7 @@ describe('members', { skip: lacks('sandbox'), concurrency: 3 }, () => {
 
   test('a stopped member is not started with an etcd that the others could not run beside', async () => {
     using site = await makeSite();
-    await site.init(...THREE);
-    const [fs1, fs2, fs3] = await addNodes(site, THREE);
-    await Promise.all([fs1, fs2, fs3].map((node) => node.run(node.join)));
-    await untilServing([fs1, fs2, fs3]);
-    await fs3.stopMember();
+    const [, , fs3] = await withLastStopped(site);
     await fs3.run(`printf '#!/bin/sh\\necho etcd Version: 3.99.0' >/run/later; chmod 755 /run/later
       mount --bind /run/later /run/bin/etcd`);
     const { status, stderr } = await fs3.try(fs3.join);
