@@ -11,12 +11,21 @@ const THREE = ['fs1=10.0.0.1', 'fs2=10.0.0.2', 'fs3=10.0.0.3'];
 const STREAM_LOST = /lost the TCP .*Message writer|lost TCP streaming.*"stream-writer-type":"stream Message"/;
 const REMOVAL = /stopping (remote )?peer/;
 
-/** Three members. Then fs3 loses its data, and the others get no packet of its streams any more. */
-async function withDeadMember(site, prepare) {
+/** Three members, of which fs2 is the raft leader. */
+async function withThreeMembers(site, prepare) {
   await site.init(...THREE);
   const nodes = await Promise.all(THREE.map((text) => site.addNode(...text.split('='))));
   await Promise.all(nodes.map((node) => node.run(`${prepare(node)}; ${node.join}`)));
   await Promise.all(nodes.map((node) => node.untilServing()));
+  const [id] = /^\w+(?=, started, fs2,)/m.exec(await nodes[1].etcdctl('member list'));
+  await nodes[1].etcdctl(`move-leader ${id}`);
+  await Promise.all(nodes.map((node) => node.untilServing()));
+  return nodes;
+}
+
+/** Three members. Then fs3 loses its data, and the others get no packet of its streams any more. */
+async function withDeadMember(site, prepare) {
+  const nodes = await withThreeMembers(site, prepare);
   const [fs1, fs2, fs3] = nodes;
   await fs3.run(`for port in $(ss -Htn dport = :2380 | awk '{ sub(/.*:/, "", $4); print $4 }'); do
     ip rule add ipproto tcp sport $port dport 2380 blackhole; done`);
@@ -31,6 +40,14 @@ async function fullQueueOf(node) {
   const sockets = await node.run('ss -HtnmO state established sport = :2380 dst 10.0.0.3');
   const streams = [...sockets.matchAll(/^\d+ +(\d+) .*tb(\d+),f\d+,w(\d+)/gm)];
   return streams.find(([, , size, used]) => Number(used) >= Number(size))?.[1];
+}
+
+/** The streams to fs3, the fullest last. On an idle raft leader that is the one with the heartbeats. */
+async function streamsOf(node) {
+  const sockets = await node.run('ss -Htn state established sport = :2380 dst 10.0.0.3');
+  return [...sockets.matchAll(/^\d+ +(\d+) .*:(\d+) *$/gm)]
+    .map(([, queued, port]) => ({ queued: Number(queued), port }))
+    .sort((a, b) => a.queued - b.queued);
 }
 
 /** Resolves to the node whose full stream has taken nothing for five heartbeats. */
@@ -72,7 +89,7 @@ const ways = {
   replaced: async (site, nodes) => () => nodes[2].try(`${nodes[2].join} --replace`),
 };
 
-describe('a dead member', { skip: lacks('sandbox'), concurrency: 6 }, () => {
+describe('a dead member', { skip: lacks('sandbox'), concurrency: 7 }, () => {
   for (const [way, prepare] of Object.entries(ways))
     test(`is ${way} only after the write that blocks has ended`, async () => {
       using site = await makeSite();
@@ -110,9 +127,17 @@ describe('a dead member', { skip: lacks('sandbox'), concurrency: 6 }, () => {
       );
       const join = await prepare(site, nodes);
       const [fs1, fs2] = nodes;
+      await waitFor('heartbeats queue up', async () => (await streamsOf(fs2)).at(-1)?.queued > 1000);
+      const { port } = (await streamsOf(fs2)).at(-1);
       await keepWriting(fs1);
 
-      const refused = await join();
+      // While `join` waits, the stream for writes ends. That is a failure too, but not one of the heartbeats.
+      const refusing = join();
+      const isFilling = async () =>
+        (await streamsOf(fs2)).some((one) => one.port === port && one.queued > 5000);
+      await waitFor('more heartbeats queue up', isFilling, { withinMs: 60_000, everyMs: 500 });
+      await fs2.run(`ss -K sport = :2380 dst 10.0.0.3 dport != :${port}`);
+      const refused = await refusing;
       assert.ok(refused.status === 2 && refused.stderr.includes('[join-quorum]'), refused.stderr);
       assert.match(await fs1.etcdctl('member list'), /fs3/);
 
@@ -122,6 +147,17 @@ describe('a dead member', { skip: lacks('sandbox'), concurrency: 6 }, () => {
       assert.doesNotMatch(stderr, /\[join-quorum\]/);
       assert.match(stdout, /remove the \w+ member fs3/);
     });
+
+  test('that still answers the raft leader is removed although etcd is busy', async () => {
+    using site = await makeSite();
+    const nodes = await withThreeMembers(site, () => 'true');
+    const [fs1, , fs3] = nodes;
+    await fs1.run(`ip rule add to ${fs3.address} ipproto tcp dport 2379 prohibit`);
+    await keepWriting(fs1);
+    const { status, stdout, stderr } = await (await ways.retired(site, nodes))();
+    assert.equal(status, 0, stderr);
+    assert.match(stdout, /remove the retired member fs3/);
+  });
 
   test('is removed with a warning if the raft leader cannot be asked', async () => {
     using site = await makeSite();

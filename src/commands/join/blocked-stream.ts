@@ -13,14 +13,16 @@ import type { Plan } from '../../setup/plan.ts';
 import type { CommandContext } from '../context.ts';
 import { memberText, type View } from './live-cluster.ts';
 
-// Twice as long as the write blocks.
-const WAIT_TIMEOUT_MS = 20_000;
+const BLOCK_MS = 10_000;
+const WAIT_TIMEOUT_MS = 2 * BLOCK_MS;
 // Two of raft's heartbeats.
 const POLL_MS = 200;
 // Raft's heartbeats make 500 bytes a second. A second stream counts into the same number, with 30 bytes every 1.7 s.
 const LEAST_BYTES_PER_MS = 0.2;
 // One poll can see a write to etcd that is sent, and not yet committed.
 const STEADY_POLLS = 2;
+// The end of either stream counts as one failure. Without the first stream, every heartbeat does.
+const LEAST_FAILURES = 2;
 
 /** The raft leader's counters. */
 interface Sent {
@@ -28,13 +30,16 @@ interface Sent {
   readonly commits: number;
   /** To the member. */
   readonly bytes: number;
+  /** From the member. */
+  readonly answerBytes: number;
   /** Messages to the member that were given up. */
   readonly failures: number;
 }
 
-/** Writes to etcd take the second stream, so a poll with one says nothing of the heartbeats. */
+/** Writes to etcd take the second stream, so a poll with one shows the heartbeats only if the member answers them. */
 const hasHeartbeats = (before: Sent, after: Sent, tookMs: number): boolean =>
-  after.commits === before.commits && after.bytes - before.bytes > tookMs * LEAST_BYTES_PER_MS;
+  after.answerBytes > before.answerBytes ||
+  (after.commits === before.commits && after.bytes - before.bytes > tookMs * LEAST_BYTES_PER_MS);
 
 /** Undefined if the member is gone, because `join` on another node was quicker. */
 async function readSent(gateway: Gateway, { ID }: GatewayMember): Promise<Sent | undefined> {
@@ -64,18 +69,35 @@ async function readSent(gateway: Gateway, { ID }: GatewayMember): Promise<Sent |
     );
   const commits = count('etcd_server_proposals_committed_total');
   if (commits === 0) throw new Error(`${url} does not count its commits`);
-  const to = `{To="${BigInt(ID).toString(16)}"}`;
+  const id = BigInt(ID).toString(16);
   return {
     leader: url,
     commits,
-    bytes: count(`etcd_network_peer_sent_bytes_total${to}`),
-    failures: count(`etcd_network_peer_sent_failures_total${to}`),
+    bytes: count(`etcd_network_peer_sent_bytes_total{To="${id}"}`),
+    answerBytes: count(`etcd_network_peer_received_bytes_total{From="${id}"}`),
+    failures: count(`etcd_network_peer_sent_failures_total{To="${id}"}`),
+  };
+}
+
+/** Takes the readings of one raft leader, and says after each whether a removal would pass. */
+function watch(first: Sent, firstMs: number): (sent: Sent, nowMs: number) => boolean {
+  let [before, beforeMs, steadyPolls, quietPolls] = [first, firstMs, 0, 0];
+  let failingSinceMs = Infinity;
+  return (sent, nowMs) => {
+    steadyPolls = hasHeartbeats(before, sent, nowMs - beforeMs) ? steadyPolls + 1 : 0;
+    quietPolls = sent.commits === before.commits ? quietPolls + 1 : 0;
+    [before, beforeMs] = [sent, nowMs];
+    if (sent.failures - first.failures >= LEAST_FAILURES) failingSinceMs = Math.min(failingSinceMs, nowMs);
+    // On a busy etcd the second stream may be blocked too. It gets no more writes once the heartbeats fail.
+    return (
+      steadyPolls >= STEADY_POLLS || nowMs >= failingSinceMs + (quietPolls >= STEADY_POLLS ? 0 : BLOCK_MS)
+    );
   };
 }
 
 /**
  * Resolves when the raft leader's writes to this member pass, or fail. The removal has to follow at once.
- * If the raft leader cannot be asked there is a warning, because a dead member has to go all the same.
+ * If no raft leader ever answers there is a warning, because a dead member has to go all the same.
  * @throws {SetupError} when interrupted, or when the counters show neither. That ends with the stream, whose failures then count.
  */
 export async function untilStreamUnblocked(
@@ -85,34 +107,30 @@ export async function untilStreamUnblocked(
   { clock, interrupted }: CommandContext,
 ): Promise<void> {
   const deadlineMs = clock.now() + WAIT_TIMEOUT_MS;
-  let before: Sent | undefined;
-  let [beforeMs, steadyPolls] = [0, 0];
-  let [hasCompared, reason] = [false, 'it answers too slowly'];
+  let leader: { url: string; isUnblocked: ReturnType<typeof watch> } | undefined;
+  let reason = '';
   while (clock.now() < deadlineMs) {
     const sent = await readSent(gateway, member).catch((error: unknown) => errorText(error));
     if (interrupted.aborted)
       throw new SetupError('join-interrupted', 'interrupted', 'repeat the command to finish');
     if (sent === undefined) return;
-    if (typeof sent === 'string') [before, reason] = [undefined, sent];
-    else {
-      if (before?.leader === sent.leader) hasCompared = true;
-      else before = sent;
-      steadyPolls = hasHeartbeats(before, sent, clock.now() - beforeMs) ? steadyPolls + 1 : 0;
-      if (steadyPolls === STEADY_POLLS || sent.failures > before.failures) return;
-      [before, beforeMs] = [sent, clock.now()];
+    reason = typeof sent === 'string' ? sent : 'its counters show no heartbeats, as when etcd is busy';
+    if (typeof sent !== 'string') {
+      if (leader?.url !== sent.leader) leader = { url: sent.leader, isUnblocked: watch(sent, clock.now()) };
+      else if (leader.isUnblocked(sent, clock.now())) return;
     }
     await delay(POLL_MS);
   }
-  const doubt = `cannot tell whether the raft leader hangs in a write to ${memberText(member)}`;
-  if (hasCompared)
+  const doubt = `cannot tell whether the raft leader hangs in a write to ${memberText(member)}: ${reason}`;
+  if (leader !== undefined)
     throw new SetupError(
       'join-quorum',
-      `${doubt}, because etcd is busy; a removal could cost the lock, so that member stays for now`,
+      `${doubt}; a removal could cost the lock, so that member stays for now`,
       'repeat the command in some minutes, when etcd has given up its connection to that member',
     );
   plan.warnings.push({
     id: 'join-quorum',
-    message: `${doubt}: ${reason}`,
+    message: doubt,
     remedy: [
       'a removal at such a moment costs the lock for some seconds; to see that it is held, run',
       paste(`${PROGRAM} status`),
