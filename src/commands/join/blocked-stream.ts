@@ -126,7 +126,7 @@ export async function untilStreamUnblocked(
     throw new SetupError(
       'join-quorum',
       `${doubt}; a removal could cost the lock, so that member stays for now`,
-      'repeat the command in some minutes, when etcd has given up its connection to that member',
+      'repeat the command in some minutes; if that member hangs on a running machine, kill its etcd first',
     );
   plan.warnings.push({
     id: 'join-quorum',
