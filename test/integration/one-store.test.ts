@@ -12,6 +12,7 @@ import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { freePort } from '../support/ports.ts';
 import { spawnTied } from '../support/processes.ts';
+import { TcpProxy } from '../support/tcp-proxy.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** An etcd as it is when it is started with its defaults, and alone: all such have one cluster ID and one member ID. */
@@ -63,6 +64,9 @@ async function startSeveral(stack, starts) {
   return { etcds, bench, hosts };
 }
 
+// The second: a slow answer sent a request to another store than the one that has the lease.
+const SPLIT = ['etcd-stores', 'etcd-lease'];
+
 const SETS = [
   ['three etcds with one cluster ID and one member ID', () => [startAlone(), startAlone(), startAlone()]],
   ['two clusters', () => [start(), start()]],
@@ -75,7 +79,7 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
       const { etcds, bench, hosts } = await startSeveral(stack, startAll());
       for (const order of [hosts, hosts.toReversed(), hosts.slice(0, 2)]) {
         await bench.configure({ hosts: order.join() });
-        await bench.refuse('etcd-stores');
+        await bench.refuse(...SPLIT);
       }
       await nothingIsLeft(etcds);
     });
@@ -89,7 +93,7 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
         stack.defer(() => members.forEach((member) => member.thaw()));
         for (const order of etcds.length === 2 ? [hosts, hosts.toReversed()] : [hosts]) {
           await bench.configure({ hosts: order.join() });
-          await bench.refuse('etcd-stores');
+          await bench.refuse(...SPLIT);
         }
         for (const member of members) member.thaw();
       }
@@ -142,18 +146,21 @@ void describe('endpoints of several stores', { concurrency: 3 }, () => {
     }
   });
 
-  test('a transaction that was sent to a second one, because the first stalled, gives nobody the lock', async () => {
+  test('a request that was sent to a second one, because the first stalled, gives nobody the lock', async () => {
     await using stack = new AsyncDisposableStack();
-    const { etcds, bench } = await startSeveral(stack, [startAlone(), startAlone()]);
-    const [member] = etcds[0].members;
-    // Frozen for about as long as the hedge delay, at every stage of a take.
-    for (const afterMs of [0, 30, 45, 60, 80]) {
-      const refused = bench.refuse('etcd-stores');
-      await new Promise((resolve) => setTimeout(resolve, afterMs));
-      member.freeze();
-      await new Promise((resolve) => setTimeout(resolve, 400));
-      member.thaw();
-      await refused;
+    const { etcds, bench, hosts } = await startSeveral(stack, [startAlone(), startAlone()]);
+    const first = stack.use(await TcpProxy.start(hosts[0]));
+    await bench.configure({ hosts: `${first.endpoint},${hosts[1]}` });
+    // The stages of a take, by the bytes that each is the first to send. A grant begins with its TTL, 300, in protobuf.
+    const [read, grant, transaction] = [bench.directory, Buffer.from('08ac0210', 'hex'), '"via":'];
+    for (const stage of [read, grant, transaction]) {
+      first.onBytes = (bytes) => {
+        if (!bytes.includes(stage)) return;
+        first.onBytes = undefined;
+        first.pause('fromServer');
+        setTimeout(() => first.resume(), 400); // longer than the hedge delay
+      };
+      await bench.refuse(...SPLIT);
       await nothingIsLeft(etcds);
     }
   });
@@ -229,8 +236,7 @@ void describe("etcd's grpc-proxy", { concurrency: 2 }, () => {
     const hosts = bench.cluster.hosts.split(',');
     for (let place = 0; place <= hosts.length; place += 1) {
       await bench.configure({ hosts: hosts.toSpliced(place, 0, proxyHost).join() });
-      // etcd-lease: a slow answer sent the first renewal to the other one, which does not have the key.
-      await bench.refuse('etcd-stores', 'etcd-proxy', 'etcd-lease');
+      await bench.refuse(...SPLIT, 'etcd-proxy');
       await isProblemOfCheck(bench);
     }
     assert.deepEqual(await bench.leftovers(), []);
