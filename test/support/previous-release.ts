@@ -79,6 +79,9 @@ export const RELEASE_1_8 = new Release('1.8.0', '6efbb9e8393ff08e8562e359e737422
 /** The last release whose `check` sees neither a missing drop-in or user, nor who can read the member's key. */
 export const RELEASE_1_10_1 = new Release('1.10.1', '140c9c9afbd9054aa7067be640bf1494e4a8e9dc');
 
+/** The release beside which this one runs. */
+export const RELEASE_1_11 = new Release('1.11.0', 'abe33bfd25bb9276679d453a2ad2715ca22750eb');
+
 /** The releases that this one has to share a lock with, oldest first. */
 export const RELEASES = [
   new Release('1.1.0', 'b9708192793047c67bdba1890585b347d020d059'),
@@ -93,6 +96,7 @@ export const RELEASES = [
   new Release('1.9.1', '8cad50dbbf68dcb92ddb18079d2b718c90b4d7b5'),
   new Release('1.10.0', 'd33ad09a8529bea1683b7ac43fba20e79e65abd7'),
   RELEASE_1_10_1,
+  RELEASE_1_11,
 ];
 
 /** The latest of them. */
