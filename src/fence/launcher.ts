@@ -21,7 +21,7 @@ export const FENCE_TITLE = 'ctdb_etcd_fence';
  * The shell starts the fence again until that exits with 0, which it does when ctdbd has exited.
  *
  * - flock(1) keeps it to one shell for each ctdbd, on a directory that only CTDB's user can open.
- * - Status 2 is an older program that does not know the option, and 126 and 127 are none at all. They will not get better.
+ * - Status 2 is another program at this path, such as Samba's helper, and 126 and 127 are none at all. They will not get better.
  * - A fence that keeps crashing is started only every 30 s, or it would flood the log. `sleep` adds its arguments.
  * - CTDB's log comes as descriptor 3, because the runtime would change the flags of descriptor 2 for all who share it.
  */
@@ -47,12 +47,12 @@ until began=$(date +%s); "$@" 2>&3 3>&- 4<&-; do
 done
 `;
 
-/** The arguments of the lock string, if a helper has started this process as the fence. One of 1.2.0 sets RECOVERD. */
+/** The arguments of the lock string, if a helper has started this process as the fence. */
 export function fenceArgsOf(
   [first, ...rest]: readonly string[],
   env: NodeJS.ProcessEnv,
 ): string[] | undefined {
-  return first === FENCE_OPTION && (env['CTDBD'] ?? env['RECOVERD']) !== undefined ? rest : undefined;
+  return first === FENCE_OPTION && env['CTDBD'] !== undefined ? rest : undefined;
 }
 
 /** The words that start this program, packed or not. */

@@ -457,13 +457,6 @@ void describe('the fence', { concurrency: 4 }, () => {
     assert.equal(ctdbd.lines('fence-failed').length, 1);
   });
 
-  test('stays when a holder of 1.2.0 starts it', async () => {
-    await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
-    ctdbd.set(NODE_2_IS_LOST);
-    const output = ctdbd.run(['--fence', '-v'], { isElection: true, env: { FENCE_TIMEOUT_MS: '750' } });
-    await ctdbd.until('the node is stopped', () => ctdbd.state.bans > 0 && output() === 'EOF');
-  });
-
   test('logs a handover, and turns the leader role on again unless the handover has ended', async () => {
     await using ctdbd = await startNode();
     using command = connectTo(ctdbd.socket);

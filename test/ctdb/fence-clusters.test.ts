@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PREVIOUS, RELEASE_1_2 } from '../support/previous-release.ts';
+import { PREVIOUS } from '../support/previous-release.ts';
 import { HELPER } from './support/cluster.ts';
 import { OUR_BINARY } from './support/node.ts';
 import { followerIsCutOff, halfCut, leaderIsCutOff, stopsOf, withMemberOf } from './support/scripts.ts';
@@ -61,12 +61,10 @@ stage('with five nodes', { nodes: 5 }, (scene) => {
 });
 
 // Node 0 starts first, and so leads.
-const withPrevious =
-  (isPrevious, { from = PREVIOUS, ...options } = {}) =>
-  async () => {
-    const previous = await from.build();
-    return { binaryOf: (pnn) => (isPrevious(pnn) ? previous : OUR_BINARY), ...options };
-  };
+const withPrevious = (isPrevious) => async () => {
+  const previous = await PREVIOUS.build();
+  return { binaryOf: (pnn) => (isPrevious(pnn) ? previous : OUR_BINARY) };
+};
 
 stage(
   'beside a leader of the previous release',
@@ -94,20 +92,22 @@ stage(
     }),
 );
 
-// Until the next recovery, a holder of 1.2.0 starts the fence only when it has lost the lock. For the fast profile that is too late.
 stage(
   'after an upgrade without a restart',
-  withPrevious(() => true, { from: RELEASE_1_2, profile: process.env['CTDB_PROFILE'] ?? 'default' }),
+  withPrevious(() => true),
   (scene) =>
-    scene('the leader, whose holder is of release 1.2.0, loses the nodes and etcd', async (trial, play) => {
-      const { ctdb, leader } = trial;
-      await copyFile(OUR_BINARY, join(ctdb.shared, 'upgrade'));
-      for (const node of ctdb.nodes)
-        assert.equal((await node.run('mount', ['--bind', '/shared/upgrade', HELPER])).status, 0);
-      await play(leaderIsCutOff(trial));
-      assert.deepEqual(
-        stopsOf(trial).map(([pnn]) => pnn),
-        [leader.pnn],
-      );
-    }),
+    scene(
+      'the leader, whose processes are of the previous release, loses the nodes and etcd',
+      async (trial, play) => {
+        const { ctdb, leader } = trial;
+        await copyFile(OUR_BINARY, join(ctdb.shared, 'upgrade'));
+        for (const node of ctdb.nodes)
+          assert.equal((await node.run('mount', ['--bind', '/shared/upgrade', HELPER])).status, 0);
+        await play(leaderIsCutOff(trial));
+        assert.deepEqual(
+          stopsOf(trial).map(([pnn]) => pnn),
+          [leader.pnn],
+        );
+      },
+    ),
 );

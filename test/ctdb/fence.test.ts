@@ -50,13 +50,9 @@ stage('no acknowledged write is lost', {}, (scene) => {
 
   scene("the fence is killed once, and the leader's ctdbd hangs later", async (trial, play) => {
     const { leader } = trial;
-    // Release 1.2.0 watches ctdbd by shells, so that the scene also runs on it.
-    const probes = leader.processes().filter(({ command }) => command.endsWith('ctdb_etcd_lock-probe'));
-    const watchers = [...leader.fences(), ...probes];
-    assert.notDeepEqual(watchers, []);
-    for (const { pid } of watchers) sendSignal(pid, 'SIGKILL');
-    if (probes.length === 0)
-      await waitFor('another fence runs', () => leader.fences().some(({ pid }) => pid !== watchers[0].pid));
+    const [killed] = leader.fences();
+    sendSignal(killed.pid, 'SIGKILL');
+    await waitFor('another fence runs', () => leader.fences().some(({ pid }) => pid !== killed.pid));
     await play({ lost: [leader], fault: () => trial.hang(leader.ctdbd()), tolerated: ['fence failed'] });
     assert.deepEqual(stopsOf(trial), [[leader.pnn, 'fence-ctdbd']]);
   });
