@@ -3,7 +3,7 @@ import type { Disposer } from '../base/clock.ts';
 import { forceElection } from '../ctdb/force-election.ts';
 import type { DaemonListener, DaemonState, ElectionPort, Note } from '../ctdb/socket/control-port.ts';
 
-// From the note of a `handover` until the lock is free. The command of 1.3.0 waits for the next round of the recovery daemon.
+// From the note of a `handover` until the lock is free. That takes far less, unless the node is busy.
 const HANDOVER_MS = 3_000;
 
 type Port = Omit<ElectionPort, 'readState'>;
@@ -36,7 +36,7 @@ export class LeadKeeper implements DaemonListener {
   }
 
   onNote(note: Note): void {
-    if (note.kind === 'handover' && note.off.length > 0) this.#handoverAtMs = this.#now();
+    if (note.kind === 'handover') this.#handoverAtMs = this.#now();
   }
 
   /**

@@ -457,20 +457,10 @@ void describe('the fence', { concurrency: 4 }, () => {
     assert.equal(ctdbd.lines('fence-failed').length, 1);
   });
 
-  test('logs a handover, and turns the leader role on again unless the handover has ended', async () => {
+  test('logs a handover', async () => {
     await using ctdbd = await startNode();
     using command = connectTo(ctdbd.socket);
-    const announce = (off, timeoutMs) =>
-      command.client.send('all', { kind: 'handover', from: 0, to: [1], off, timeoutMs });
-    ctdbd.set({ mayLead: 0 });
-    announce([0, 2], 1_000);
-    announce([], 1_000);
-    await ctdbd.rounds(6);
-    assert.deepEqual([ctdbd.state.mayLead, ctdbd.lines('info-handover').length], [0, 1]);
-    announce([0, 2], 1_000);
-    await ctdbd.until(
-      'the role is on',
-      () => ctdbd.state.mayLead === 1 && ctdbd.lines('handover-role').length === 1,
-    );
+    command.client.send('all', { kind: 'handover', from: 0, to: [1] });
+    await ctdbd.until('it is logged', () => ctdbd.lines('info-handover').length === 1);
   });
 });

@@ -1,18 +1,18 @@
-// A cluster is upgraded node by node, so an earlier release and this one share a lock, and what administrators have
+// A cluster is upgraded node by node, so the previous release and this one share a lock, and what administrators have
 // written for the one works with the other. What must not go is taken from that release itself.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { writeFenceReport } from '../../src/ctdb/fence-report.ts';
+import { noteOf, textOfNote } from '../../src/ctdb/socket/replies.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { Authority } from '../support/certificates.ts';
 import { configOf } from '../support/config-text.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
-import { GUIDE_IDS } from '../support/failure-guide.ts';
-import { codeOf, namedIn, RETIRED_IDS } from '../support/identifiers.ts';
+import { codeOf, namedIn } from '../support/identifiers.ts';
 import { LockBench } from '../support/lock-bench.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
-import { RELEASES } from '../support/previous-release.ts';
+import { PREVIOUS } from '../support/previous-release.ts';
 import { run, runChecked, temporaryDirectory } from '../support/processes.ts';
 
 function assertNoneGone(old, present) {
@@ -38,10 +38,10 @@ function seriesOf(text) {
   ]);
 }
 
-function compareWith(release) {
-  const programs = { old: release.program, new: helperProgram() };
-  const importPrevious = (path) => import(join(release.tree, path));
-  before(() => release.build());
+void describe(`release ${PREVIOUS.version} and this one`, { skip: PREVIOUS.lacking }, () => {
+  const programs = { old: PREVIOUS.program, new: helperProgram() };
+  const importPrevious = (path) => import(join(PREVIOUS.tree, path));
+  before(() => PREVIOUS.build());
   let caFile;
   // With TLS, for the metric of certificates.
   const cluster = EtcdCluster.forSuite(async () => {
@@ -62,7 +62,7 @@ function compareWith(release) {
   }
 
   test('are two programs', async () => {
-    assert.ok((await runChecked(programs.old, ['--version'])).includes(release.commit));
+    assert.ok((await runChecked(programs.old, ['--version'])).includes(PREVIOUS.commit));
   });
 
   for (const [first, second] of [
@@ -144,7 +144,7 @@ function compareWith(release) {
     );
     const [old, present] = (await outputsOf(['status', '--openmetrics'], env)).map(seriesOf);
     assertNoneGone(old, present);
-    assertNoneGone(codeOf('docs/**/*.md', release.tree).match(/(?<=^\| `)ctdb_etcd_lock_\w+/gm), present);
+    assertNoneGone(codeOf('docs/**/*.md', PREVIOUS.tree).match(/(?<=^\| `)ctdb_etcd_lock_\w+/gm), present);
   });
 
   test('no command or option has gone', async () => {
@@ -185,19 +185,23 @@ function compareWith(release) {
     }
   });
 
-  test('no identifier of a message has gone from the guide, and only retired ones from the source', async () => {
-    const guide = await importPrevious('test/support/failure-guide.ts');
-    // No command line led to this one: it only closed a case for the type checker.
-    const old = guide.GUIDE_IDS.filter((id) => id !== 'cli-other');
-    assertNoneGone(old, GUIDE_IDS);
-    assertNoneGone(namedIn(codeOf('src/**/*.ts', release.tree), old), [
-      ...namedIn(codeOf('src/**/*.ts'), old),
-      ...RETIRED_IDS,
-    ]);
+  test('no identifier of a message has gone', async () => {
+    const { GUIDE_IDS } = await importPrevious('test/support/failure-guide.ts');
+    // It gives this one only beside a node of 1.3.0.
+    const ids = GUIDE_IDS.filter((id) => id !== 'handover-role');
+    assertNoneGone(namedIn(codeOf('src/**/*.ts', PREVIOUS.tree), ids), namedIn(codeOf('src/**/*.ts'), ids));
   });
-}
 
-for (const release of RELEASES)
-  void describe(`release ${release.version} and this one`, { skip: release.lacking }, () =>
-    compareWith(release),
-  );
+  test("the fences read each other's notes", async () => {
+    const old = await importPrevious('src/ctdb/socket/replies.ts');
+    const handover = { kind: 'handover', from: 0, to: [1] };
+    for (const [note, oldNote = note] of [
+      [{ kind: 'standing', pnn: 0, standing: 'inactive', for: [2] }],
+      [{ kind: 'reset', pnn: 0, rank: 1, agoMs: 500 }],
+      [handover, { ...handover, off: [-1], timeoutMs: 0 }],
+    ]) {
+      assert.deepEqual(old.noteOf(Buffer.from(textOfNote(note))), oldNote);
+      assert.partialDeepStrictEqual(noteOf(Buffer.from(old.textOfNote(oldNote))), note);
+    }
+  });
+});

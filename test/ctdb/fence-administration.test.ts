@@ -1,15 +1,13 @@
 // The fence beside what an administrator does: settings, bans, other servers on the node, and `handover`.
 import assert from 'node:assert/strict';
-import { appendFile, copyFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { RELEASE_1_3 } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 import { SECOND_PORT } from './support/node.ts';
 import { followerIsCutOff, stopsOf } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
 import { BANNED, GIVEN_UP, RECOVERED } from './support/log.ts';
-import { seconds } from './support/trial.ts';
 
 // Longer than a ban of the fence.
 const OUTLASTING_MS = 8_000;
@@ -187,37 +185,6 @@ stage('the fence and the administrator', {}, (scene) => {
       assert.notEqual(before, null);
       assert.deepEqual(await listeners(), before);
       await other.run('sh', ['-c', 'kill "$(cat /shared/foreign/smbd*.pid)"']);
-    },
-  );
-
-  scene(
-    'the cluster gets a leader when the target of a handover of 1.3.0 crashes in the election',
-    async (trial, play, test) => {
-      const { leader, other: target, third } = trial;
-      // That release turns the leader role of the other nodes off meanwhile.
-      const old = await RELEASE_1_3.build();
-      await copyFile(old, join(trial.ctdb.shared, 'ctdb_etcd_lock'));
-      const fault = async () => {
-        // It dies with its node.
-        target
-          .run('/shared/ctdb_etcd_lock', ['handover', '--to', String(target.pnn)], 30_000)
-          .catch(() => undefined);
-        await trial.awaitLine(/^Releasing cluster lock/, [leader]);
-        await trial.powerOff(target);
-      };
-      const lasts = async () => {
-        const fromMs = Date.now();
-        const { atMs } = await trial.awaitLine(/^Took cluster lock/, [leader, third]);
-        test.diagnostic(`a leader after ${seconds(atMs - fromMs)}`);
-        await trial.untilTakenOver([target]);
-      };
-      await play({ lost: [target], fault, lasts });
-      for (const node of [leader, third])
-        await waitFor(
-          'the node may lead',
-          async () => (await node.ctdb('getcapabilities')).includes('LEADER: YES'),
-          { withinMs: 30_000, everyMs: 500 },
-        );
     },
   );
 });

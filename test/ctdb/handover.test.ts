@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { PROFILES } from '../../src/ctdb/profiles.ts';
-import { RELEASE_1_3 } from '../support/previous-release.ts';
+import { PREVIOUS } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 import { Bed, startEtcd } from './support/bed.ts';
 import { HELPER, LOCK_DIRECTORY } from './support/cluster.ts';
@@ -18,8 +18,6 @@ async function handover(node, ...args) {
   const said = JSON.parse(stdout || '{}');
   return { status, ...said, id: /\[(\S+)\]$/.exec(said.error)?.[1], tookMs: performance.now() - fromMs };
 }
-
-const RELEASE_WITH_ROLES = RELEASE_1_3;
 
 // Runs its arguments in a new pid namespace, where the pid of the node's ctdbd is that of another ctdbd, which has a fence.
 // The pipe stays open: opened anew, it can be at its end, because the first writer has not closed it yet.
@@ -230,8 +228,8 @@ void it('the cluster gets a leader when the target of a handover crashes', async
   await ctdb.allOk([leader, here]);
 });
 
-void it('nodes of 1.3.0 and new ones hand over in both directions, by the command of each', async (test) => {
-  const old = await RELEASE_WITH_ROLES.build();
+void it('nodes of the previous release and new ones hand over in both directions, by the command of each', async (test) => {
+  const old = await PREVIOUS.build();
   await using bed = await Bed.make({ binaryOf: (pnn) => (pnn === 0 ? old : undefined) });
   const { ctdb } = bed;
   const [oldNode, newNode] = ctdb.nodes;
@@ -242,7 +240,6 @@ void it('nodes of 1.3.0 and new ones hand over in both directions, by the comman
       assert.deepEqual([status, leader], [0, target.pnn]);
       assert.equal(await ctdb.allOk(), target);
     }
-  assert.ok(await allMayLead(ctdb));
 });
 
 void it('the cluster has a leader again after a former one has woken from a hang', async (test) => {

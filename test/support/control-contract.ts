@@ -88,8 +88,6 @@ export async function checkControlContract(bed) {
 
   await bed.turnLeaderRoleOff();
   await until('the leader role is off', ({ mayLead }) => !mayLead);
-  client.turnLeaderRoleOn();
-  await until('the leader role is on', ({ mayLead }) => mayLead);
 
   client.ban(0, 200);
   const banned = await until('the node is frozen', ({ isFrozen }) => isFrozen);

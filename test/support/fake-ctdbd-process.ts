@@ -83,7 +83,6 @@ const CONTROLS = {
       u32(state.flags.length),
       ...state.flags.flatMap((flags, pnn) => [u32(pnn, flags), v4(10, 98, 0, pnn + 1)]),
     ]),
-  105: (data) => void change({ mayLead: data.readUInt32LE(0) }),
   109: (data) => void change({ banS: data.readUInt32LE(4), generation: 1, bans: state.bans + 1 }),
   110: () => u32(0, state.banS),
   138: () => u32(state.runState),

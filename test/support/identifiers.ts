@@ -4,9 +4,6 @@ import { fileURLToPath } from 'node:url';
 
 const CHECKOUT = fileURLToPath(new URL('../../', import.meta.url));
 
-/** Only earlier releases give these. They keep their rows in the guide, and never get another meaning. */
-export const RETIRED_IDS = ['join-route'];
-
 /** The text of all files that match the patterns, without comments that fill a line. */
 export function codeOf(patterns, tree = CHECKOUT) {
   return globSync(patterns, { cwd: tree })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GUIDE_IDS } from '../support/failure-guide.ts';
-import { codeOf, namedIn, RETIRED_IDS } from '../support/identifiers.ts';
+import { codeOf, namedIn } from '../support/identifiers.ts';
 
 const source = codeOf('src/**/*.ts');
 
@@ -28,5 +28,5 @@ test('the failure guide explains every identifier that the source names, each on
   );
 });
 
-test('of the identifiers in the failure guide, the source lacks just the retired ones', () =>
-  assert.deepEqual(new Set(GUIDE_IDS).difference(new Set(namedIn(source, GUIDE_IDS))), new Set(RETIRED_IDS)));
+test('the source names every identifier of the failure guide', () =>
+  assert.deepEqual(namedIn(source, GUIDE_IDS), GUIDE_IDS));

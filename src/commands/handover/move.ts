@@ -36,9 +36,6 @@ const ELECTION_MS = 12_000;
 // `ctdb leader` returns with the next broadcast, of which there is one a second.
 const BROADCAST_TIMEOUT_MS = 3_000;
 
-// Fences log only a note that names a node whose leader role is off. No node has this number.
-const NO_NODE = -1;
-
 function failed(message: string): MoveResult {
   const remedy =
     'CTDB elects a leader by itself: see ctdb status, and run ctdb_etcd_lock check on the other nodes';
@@ -102,13 +99,7 @@ export async function moveLead(plan: Plan, tools: MoveTools): Promise<MoveResult
   const [successor] = plan.targets;
   const move = async (): Promise<MoveResult> => {
     const isTold = await tell((daemon) => {
-      daemon.send('all', {
-        kind: 'handover',
-        from: plan.leader,
-        to: [successor],
-        off: [NO_NODE],
-        timeoutMs: 0,
-      });
+      daemon.send('all', { kind: 'handover', from: plan.leader, to: [successor] });
       daemon.resign(successor);
     });
     if (!isTold) return failed('ctdbd on this node does not answer');

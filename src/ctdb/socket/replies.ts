@@ -65,11 +65,15 @@ export function vnnMapOf(data: Buffer): Pick<DaemonState, 'generation' | 'isReco
   };
 }
 
-// In a note, `inactive` has the name that release 1.3.0 knows.
+// The previous release knows `inactive` only by this name.
 const INACTIVE = 'stopped';
 
+// It refuses a handover without these fields, and ignores one whose `off` is empty. No node has this number.
+const HANDOVER_FIELDS = { off: [-1], timeoutMs: 0 };
+
 export function textOfNote(note: Note): string {
-  return JSON.stringify(note, (_, value: unknown) => (value === 'inactive' ? INACTIVE : value));
+  const whole = note.kind === 'handover' ? { ...note, ...HANDOVER_FIELDS } : note;
+  return JSON.stringify(whole, (_, value: unknown) => (value === 'inactive' ? INACTIVE : value));
 }
 
 /** Undefined for a kind of note that a later release has added. */
@@ -80,14 +84,14 @@ export function noteOf(data: Buffer): Note | undefined {
   } catch {
     throw new ProtocolError('a note of another fence is not JSON');
   }
-  const { kind, pnn, standing, rank, agoMs, from, to, off, timeoutMs } = note;
+  const { kind, pnn, standing, rank, agoMs, from, to } = note;
   const areNumbers = (...lists: unknown[]): boolean =>
     lists.every((list) => Array.isArray(list) && list.every(Number.isInteger));
   if (kind !== 'standing' && kind !== 'reset' && kind !== 'handover') return undefined;
   const isWhole = {
     standing: areNumbers([pnn], note['for']) && [INACTIVE, 'waiting', 'serving'].includes(standing as string),
     reset: areNumbers([pnn, rank, agoMs]),
-    handover: areNumbers([from, timeoutMs], to, off),
+    handover: areNumbers([from], to),
   }[kind];
   if (!isWhole) throw new ProtocolError(`a note of the kind ${kind} is incomplete`);
   return (standing === INACTIVE ? { ...note, standing: 'inactive' } : note) as unknown as Note;

@@ -34,7 +34,7 @@ test('no broadcast is contradicted after the deadline, or after the claim', () =
 
 test('a handover that has failed does not keep a later release from its election', () => {
   const { world, keeper } = makeKeeper();
-  keeper.onNote({ kind: 'handover', from: 0, to: [1], off: [-1], timeoutMs: 0 });
+  keeper.onNote({ kind: 'handover', from: 0, to: [1] });
   keeper.onLeader(0);
   keeper.onReleased('running');
   assert.deepEqual(world.sent, []);
