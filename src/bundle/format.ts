@@ -12,15 +12,7 @@ import { quote } from '../base/quote.ts';
 import { readFileInTime } from '../base/read-file.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { utf8Of } from '../config/text-file.ts';
-import {
-  type Cluster,
-  hasFirstMembers,
-  type Node,
-  nodeText,
-  parseName,
-  parseNodes,
-  parseProfile,
-} from './cluster.ts';
+import { type Cluster, type Node, nodeText, parseName, parseNodes, parseProfile } from './cluster.ts';
 
 /** All that one node needs. */
 export interface Bundle {
@@ -34,6 +26,7 @@ export interface Bundle {
   readonly member: string | undefined;
 }
 
+/** Format 1 is read in the same way. It has no retired node, and no member but the first ones. */
 const LATEST_FORMAT = 2;
 /** The keys in the order in which they are written and summed. */
 const KEYS =
@@ -51,18 +44,14 @@ const checksumOf = (fields: object): string =>
     .update(JSON.stringify(fields, [...KEYS, ...Object.keys(fields)]))
     .digest('hex');
 
-/** Release 1.2 reads format 1 only. It knows no retired node, and would give a new member its vote at once. */
-const formatOf = (cluster: Cluster): number =>
-  hasFirstMembers(cluster) && !cluster.nodes.some(({ isRetired }) => isRetired) ? 1 : 2;
-
-/** Release 1.2 writes no count. Any profile but the default can only have been given. */
+/** The count of a file that has none. Any profile but the default can only have been given. */
 const leastCountOf = (profile: string): number => (profile === 'default' ? 0 : 1);
 
 /** The text of a file that describes the cluster, and has `more` fields. */
 export function formatCluster(cluster: Cluster, more: object = {}): string {
   const { name, profile, profileCount, serial, token, id, caFingerprint, nodes } = cluster;
   const fields = {
-    format: `ctdb_etcd_lock ${formatOf(cluster)}`,
+    format: `ctdb_etcd_lock ${LATEST_FORMAT}`,
     name,
     profile,
     ...(profileCount > leastCountOf(profile) && { profileCount: String(profileCount) }),
@@ -71,7 +60,6 @@ export function formatCluster(cluster: Cluster, more: object = {}): string {
     caFingerprint,
     nodes: nodes.map(nodeText).join(' '),
     ...more,
-    // Last, which is where earlier releases sum a field that they do not know.
     ...(serial > 0 && { serial: String(serial) }),
   };
   return `${JSON.stringify({ ...fields, sha256: checksumOf(fields) }, undefined, 2)}\n`;

@@ -180,18 +180,16 @@ test('members come and go one a step; a retired node keeps its number, and loses
   const step = async (...args) => {
     const { status, stdout, stderr } = await init(directory, ...args);
     assert.equal(status, 0, stderr);
-    const path = join(directory, 'cluster.json');
-    const { format } = JSON.parse(readFileSync(path, 'utf8'));
-    return { ...(await readCluster(path)), format, stdout, isWeak: stderr.includes('[init-quorum]') };
+    const cluster = await readCluster(join(directory, 'cluster.json'));
+    return { ...cluster, stdout, isWeak: stderr.includes('[init-quorum]') };
   };
   const first = await step('--name', 'FILES', ...list);
-  assert.deepEqual([first.format, first.profileCount, first.isWeak], ['ctdb_etcd_lock 1', 0, false]);
-  const tuned = await step('--profile', 'default');
-  assert.deepEqual([tuned.format, tuned.profileCount], ['ctdb_etcd_lock 1', 1]);
+  assert.deepEqual([first.profileCount, first.isWeak], [0, false]);
+  assert.equal((await step('--profile', 'default')).profileCount, 1);
 
   list[3] = 'd=10.0.0.4';
   const grown = await step(...list);
-  assert.deepEqual([grown.format, grown.profileCount, grown.isWeak], ['ctdb_etcd_lock 2', 1, true]);
+  assert.deepEqual([grown.profileCount, grown.isWeak], [1, true]);
   assert.match(grown.stdout, /one member a step/);
   assert.match((await step(...list)).stdout, /join it first/);
   assert.match(
