@@ -1,6 +1,6 @@
-import { nameOfCharacter } from '../../base/character.ts';
 import { type PemBlock, pemBlocks } from '../../base/pem.ts';
 import { DiagnosticError } from '../../base/errors.ts';
+import { quote } from '../../base/quote.ts';
 
 /** A file that `key` of the configuration names. */
 export interface NamedFile {
@@ -67,5 +67,5 @@ export function bytesOf({ body, line }: FiledBlock, file: NamedFile): Buffer {
   const wrong = /[^A-Za-z0-9+/=\s]|=(?=\s*[^=\s])/.exec(body);
   if (wrong === null) return Buffer.from(body, 'base64');
   const at = line + body.slice(0, wrong.index).split('\n').length - 1;
-  throw wrongLine(file, at, `: the certificate has ${nameOfCharacter(wrong[0])}, which is not base64`);
+  throw wrongLine(file, at, `: the certificate has ${quote(wrong[0])}, which is not base64`);
 }

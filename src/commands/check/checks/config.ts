@@ -1,4 +1,3 @@
-import { withCharacterNames } from '../../../base/character.ts';
 import { paste } from '../../../base/diagnostic.ts';
 import { shellWord } from '../../../base/shell-word.ts';
 import { marginMsOf } from '../../../config/timing.ts';
@@ -21,7 +20,7 @@ export function* checkFile(facts: Facts): Findings {
   } = facts;
   if (configFailure) {
     const { id, message, remedy = 'correct the file' } = configFailure;
-    yield finding('problem', { id, message: withCharacterNames(message), remedy }, 'config');
+    yield finding('problem', { id, message, remedy }, 'config');
   }
   if (config === undefined) return;
   const role =

@@ -74,11 +74,7 @@ const fromInit = (days) =>
   });
 
 const ROWS = [
-  [
-    'problem conf-refused',
-    set({ config: undefined, configFailure: { id: 'conf-refused', message: 'A\\u200b' } }),
-    /ZERO WIDTH SPACE/,
-  ],
+  ['problem conf-refused', set({ config: undefined, configFailure: { id: 'conf-refused', message: 'a' } })],
   ['note config-none', set({ 'config.file': undefined })],
   ['warning warn-secret', set({ configWarnings: [failure('warn-secret')] }), /^a; b; c$/],
   ['note info-key', set({ configNotes: [failure('info-key')] })],
