@@ -22,7 +22,7 @@ export interface CheckedLock {
  * - `foreign`: the last check has found another cluster's lock, and no other one is known.
  * - `incomplete`: a helper has checked a lock, and could not write which.
  * - undefined: no news, so what the fence knows still holds. The file cannot be read then, or the helpers of this ctdbd have
- *   written none, as up to release 1.7.0.
+ *   written none yet.
  */
 export type CheckResult = CheckedLock | 'foreign' | 'incomplete' | undefined;
 

@@ -43,7 +43,7 @@ export interface FenceReport {
 const FILE = 'etcd_fence.json';
 
 /**
- * Undefined when no fence of this ctdbd has written one, as a fence of release 1.3.0 does not.
+ * Undefined when no fence of this ctdbd has written one.
  * @throws when it cannot be read
  */
 export function readFenceReport(of: Ctdbd): FenceReport | undefined {

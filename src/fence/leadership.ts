@@ -9,7 +9,7 @@ interface Lead extends Pick<Observation, 'lockAgeMs' | 'leader' | 'lastLeader' |
   readonly claimsLead: boolean;
   /** Undefined until the lock has been read. */
   readonly lock: LockView | undefined;
-  /** The record of an earlier release may name no node. Then the leader's broadcast does. */
+  /** The record may name no node (`nodeOfHolder`). Then the leader's broadcast does. */
   readonly holderPnn: number | undefined;
 }
 

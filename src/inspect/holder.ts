@@ -31,7 +31,7 @@ export async function inspectHolder(lock: Lock, { clock, host, run }: System): P
     if (view instanceof EtcdError) return { viewFailure: await explain(view, lock) };
     const [holder] = view.contenders;
     const facts = { view, isHolderDead: isHolderDead(view, host) };
-    // Only a leader records addresses, and only from 1.2.0 on. Any other holder has to be there twice.
+    // Only a leader records addresses. Any other holder has to be there twice.
     if (holder && (holder.record?.addresses !== undefined || holder.key === lastKey)) return facts;
     lastKey = holder?.key;
     // CTDB has taken 3 s to say that it has none.

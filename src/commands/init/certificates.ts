@@ -83,7 +83,7 @@ export interface Issuer {
 
 const WORK_PREFIX = '.openssl-';
 
-/** Removes the temporary files of a killed run. Those of release 1.2 have a copy of the CA's key. */
+/** Removes the temporary files of a killed run. They can hold private keys, even the CA's. */
 export async function removeLeftovers(directory: string): Promise<void> {
   for (const name of await readdir(directory))
     if (name.startsWith(WORK_PREFIX)) await rm(join(directory, name), { recursive: true });

@@ -120,7 +120,7 @@ async function requirePrograms(run: RunCommand): Promise<void> {
     const remedy = 'install ctdb, or give this node to init as NAME=ADDRESS,etcd-only';
     throw new SetupError('join-system', 'CTDB is not installed', remedy);
   }
-  // Samba's Python helper has the same path, and it and our releases before 1.2 refuse the lock string.
+  // Samba's Python helper has the same path, and refuses the lock string.
   if (outputOf(await run(HELPER, ['join', '--help'], COMMAND_TIMEOUT_MS))?.includes('--dry-run') !== true)
     throw new SetupError(
       'join-system',

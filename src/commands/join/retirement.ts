@@ -117,7 +117,7 @@ async function holderObstacle({ staying, retired }: Removal): Promise<SetupError
   if (retired.length === 0) return undefined;
   const stays = (endpoint: string): boolean =>
     staying.some(({ gateway }) => new URL(gateway.url).host === endpoint.replace('https://', ''));
-  // The record of release 1.2 names only the endpoint through which the lock was taken.
+  // A record without `hosts` names only the endpoint through which the lock was taken.
   const holder = (await holdersIn(staying[0])).find(({ hosts, via }) => !(hosts ?? [via]).some(stays));
   if (holder === undefined) return undefined;
   return new SetupError(

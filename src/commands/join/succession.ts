@@ -37,7 +37,7 @@ export async function checkSuccession(
       `the bundle is from an outdated copy of init's directory: ${forgotten}`,
       remedy,
     );
-  // Up to release 1.3, bundles have only the clock to go by. A certificate from the future must not keep its correction out.
+  // A bundle without a serial has only the clock to go by. A certificate from the future must not keep its correction out.
   const installedAtMs = issuedAtMs(await readIfPresent(FILES.client));
   const isOlder =
     cluster.serial > 0

@@ -28,7 +28,7 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   const { out, interrupted } = context;
   requireRootAndSystemd();
   const journal = await findJournal(context.env);
-  // A first `join` of release 1.2 that did not finish has left files, but no cluster ID.
+  // Where no journal was kept, a first `join` that did not finish has left files, but no cluster ID.
   if (journal.clusterId === '' && Object.keys(journal.wholeFiles).length === 0) {
     say(out, 'This node has not joined, nothing to change');
     return 0;
