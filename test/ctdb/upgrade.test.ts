@@ -5,7 +5,7 @@ import { it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { FENCE_TITLE } from '../../src/fence/launcher.ts';
 import { inspectFenceProgram } from '../../src/inspect/fence-program.ts';
-import { RELEASE_1_3, RELEASE_1_4 } from '../support/previous-release.ts';
+import { PREVIOUS } from '../support/previous-release.ts';
 import { waitFor } from '../support/wait.ts';
 import { Bed, startEtcdWithV2 } from './support/bed.ts';
 import { CtdbCluster, HELPER } from './support/cluster.ts';
@@ -39,37 +39,29 @@ void it('a node that was upgraded leaves the lock to the Python helper, and take
   assert.equal(await ctdb.allOk([upgraded]), upgraded);
 });
 
-for (const release of [RELEASE_1_3, RELEASE_1_4])
-  void it(
-    `after an upgrade from ${release.version}, check warns until CTDB is restarted`,
-    { skip: release.lacking },
-    async () => {
-      const old = await release.build();
-      await using bed = await Bed.make({ nodes: 1, binaryOf: () => old });
-      const node = bed.ctdb.node(0);
-      const aboutFence = async () => {
-        await waitFor('the fence runs', () => node.processes().some(({ title }) => title === FENCE_TITLE));
-        const { results } = JSON.parse((await node.run(HELPER, ['check', '--json'], 60_000)).stdout);
-        // This process is in another mount namespace, where the lock string leads to another file or to none.
-        const { state } = await inspectFenceProgram(node.fences()[0].pid, HELPER, assert.fail);
-        return [
-          ...results.map(({ id }) => id).filter((id) => /^fence-(ok|outdated|unknown)/.test(id)),
-          state,
-        ];
-      };
-      // The program is a mount point on these nodes.
-      const install = async (name) => {
-        await copyFile(OUR_BINARY, join(bed.ctdb.shared, name));
-        assert.equal((await node.run('mount', ['--bind', `/shared/${name}`, HELPER])).status, 0);
-      };
-      await install('upgraded');
-      assert.deepEqual(await aboutFence(), ['fence-ok', 'fence-outdated', 'outdated']);
-      await node.ctdb('shutdown');
-      await waitFor('CTDB has exited', () => node.ctdbd() === undefined && node.fences().length === 0);
-      await node.startCtdb();
-      await bed.ctdb.allOk();
-      assert.deepEqual(await aboutFence(), ['fence-ok', 'installed']);
-      await install('reinstalled');
-      assert.deepEqual(await aboutFence(), ['fence-ok', 'installed']);
-    },
-  );
+void it('after an upgrade, check warns until CTDB is restarted', { skip: PREVIOUS.lacking }, async () => {
+  const old = await PREVIOUS.build();
+  await using bed = await Bed.make({ nodes: 1, binaryOf: () => old });
+  const node = bed.ctdb.node(0);
+  const aboutFence = async () => {
+    await waitFor('the fence runs', () => node.processes().some(({ title }) => title === FENCE_TITLE));
+    const { results } = JSON.parse((await node.run(HELPER, ['check', '--json'], 60_000)).stdout);
+    // This process is in another mount namespace, where the lock string leads to another file or to none.
+    const { state } = await inspectFenceProgram(node.fences()[0].pid, HELPER, assert.fail);
+    return [...results.map(({ id }) => id).filter((id) => /^fence-(ok|outdated|unknown)/.test(id)), state];
+  };
+  // The program is a mount point on these nodes.
+  const install = async (name) => {
+    await copyFile(OUR_BINARY, join(bed.ctdb.shared, name));
+    assert.equal((await node.run('mount', ['--bind', `/shared/${name}`, HELPER])).status, 0);
+  };
+  await install('upgraded');
+  assert.deepEqual(await aboutFence(), ['fence-ok', 'fence-outdated', 'outdated']);
+  await node.ctdb('shutdown');
+  await waitFor('CTDB has exited', () => node.ctdbd() === undefined && node.fences().length === 0);
+  await node.startCtdb();
+  await bed.ctdb.allOk();
+  assert.deepEqual(await aboutFence(), ['fence-ok', 'installed']);
+  await install('reinstalled');
+  assert.deepEqual(await aboutFence(), ['fence-ok', 'installed']);
+});
