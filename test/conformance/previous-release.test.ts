@@ -38,6 +38,17 @@ function seriesOf(text) {
   ]);
 }
 
+test('a lock as release 1.0.0 wrote it gives the answer 1, and status shows its holder', async () => {
+  await using bench = await LockBench.alone();
+  const [, lease] = /lease (\w+)/.exec(await bench.cluster.etcdctl(['lease', 'grant', '120']));
+  const key = `/_locks/_ctdb/${bench.name}/${lease.replace(/^0+/, '')}`;
+  const value = `{"node":"fs2","host":"fs2","pnn":1,"pid":4711,"since":"2026-11-28T18:08:45.000Z","version":"1.0.0","ttl":120,"refresh":60,"via":"etcd1:2379","start_ticks":12345,"boot_id":"6a","namespaces":"1/2"}`;
+  await bench.cluster.etcdctl(['put', '--lease', lease, key, value]);
+  await bench.contend();
+  const { stdout } = await run(helperProgram(), ['status', '--json'], { env: bench.environment });
+  assert.partialDeepStrictEqual(JSON.parse(stdout).holder, { key, host: 'fs2', pnn: 1, pid: 4711 });
+});
+
 void describe(`release ${PREVIOUS.version} and this one`, { skip: PREVIOUS.lacking }, () => {
   const programs = { old: PREVIOUS.program, new: helperProgram() };
   const importPrevious = (path) => import(join(PREVIOUS.tree, path));

@@ -6,7 +6,7 @@ import { etcdProgram } from '../support/etcd-cluster.ts';
 import { makeSite } from '../support/join-network.ts';
 import { DONE } from '../support/join-sandbox.ts';
 import { lacks } from '../support/namespaces.ts';
-import { PREVIOUS, RELEASE_1_3 } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_3, RELEASE_1_11 } from '../support/previous-release.ts';
 import { clockAhead } from './clock-ahead.ts';
 
 const THREE = ['fs1=10.0.0.1', 'fs2=10.0.0.2', 'fs3=10.0.0.3'];
@@ -165,7 +165,32 @@ describe('join', { skip: lacks('sandbox'), concurrency: 3 }, () => {
       );
       await site.init();
       assert.match(await fs1.run(fs1.join.replace('ctdb_etcd_lock', previous)), /update \S+client.pem/);
-      await fs1.run('ctdb_etcd_lock leave --force; test ! -e /etc/ctdb-etcd');
+      await fs1.run(`${previous} init --out ${site.directory}; ${fs1.join}`);
+      await fs1.run(`${previous} leave --force; test ! -e /etc/ctdb-etcd`);
+    },
+  );
+
+  test(
+    'another format of the bundle is no change but to cluster.json, in either direction',
+    { skip: RELEASE_1_11.lacking },
+    async () => {
+      using site = await makeSite();
+      const fs1 = await site.addLoneNode();
+      const old = shellWord(await RELEASE_1_11.build());
+      const oldJoin = fs1.join.replace('ctdb_etcd_lock', old);
+      await fs1.run(
+        `${old} init --name FILES --out ${site.directory} ${WITHOUT_MEMBER.join(' ')}; ${oldJoin}`,
+      );
+      await fs1.run("ctdb-config get cluster 'cluster lock' >/run/reclock");
+      for (const [join, format] of [
+        [fs1.join, 2],
+        [oldJoin, 1],
+      ]) {
+        const stepsOfJoin = async () => (await fs1.run(`${join} 2>&1`)).match(/^Done: \S+ \S+|restart/gm);
+        assert.deepEqual(await stepsOfJoin(), ['Done: update /etc/ctdb-etcd/cluster.json']);
+        assert.equal(await stepsOfJoin(), null);
+        await fs1.run(`grep '"ctdb_etcd_lock ${format}"' /etc/ctdb-etcd/cluster.json`);
+      }
     },
   );
 
