@@ -199,7 +199,6 @@ describe('members', { skip: lacks('sandbox'), concurrency: 3 }, () => {
     const { id } = await listOn(fs1);
 
     await site.init();
-    await fs2.run(joinAsBefore(fs2));
     assert.match(await fs1.run(fs1.join), /close \S+bootstrap.env[^]*systemctl restart ctdb-etcd/);
     // CTDB places public addresses, and Linux sends from them. fs1 and fs3 alone have to find each other.
     await Promise.all(nodes.map((node) => node.stopMember()));
@@ -211,7 +210,6 @@ describe('members', { skip: lacks('sandbox'), concurrency: 3 }, () => {
     await untilServing([fs1, fs3]);
 
     await site.init(list[0], `${list[1]},retired`, list[2]);
-    assert.match((await fs3.try(joinAsBefore(fs3))).stderr, /does not know its format/);
     assert.match(await fs1.run(fs1.join), /remove the retired member fs2/);
     assert.deepEqual(await listOn(fs1), { id, members: ['fs1', 'fs3'] });
 
@@ -224,9 +222,10 @@ describe('members', { skip: lacks('sandbox'), concurrency: 3 }, () => {
     { skip: RELEASE_1_2.lacking },
     async () => {
       using site = await makeSite();
-      await site.init(...THREE);
       const fs1 = await site.addNode('fs1', '10.0.0.1');
-      await fs1.run(fs1.join.replace('ctdb_etcd_lock', shellWord(await RELEASE_1_2.build())));
+      const old = shellWord(await RELEASE_1_2.build());
+      await fs1.run(`${old} init --name FILES --out ${site.directory} ${THREE.join(' ')}
+        ${fs1.join.replace('ctdb_etcd_lock', old)}`);
       await fs1.stopMember();
       await fs1.run(LOSE_DATA);
       await assertRefused(fs1, 'join-quorum');

@@ -6,15 +6,7 @@ import { shellWord } from '../../src/base/shell-word.ts';
 import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
 import { makeSite } from '../support/join-network.ts';
 import { lacks } from '../support/namespaces.ts';
-import {
-  PREVIOUS,
-  RELEASE_1_3,
-  RELEASE_1_4,
-  RELEASE_1_5,
-  RELEASE_1_6,
-  RELEASE_1_7,
-  RELEASE_1_8,
-} from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_3, RELEASE_1_4 } from '../support/previous-release.ts';
 
 const LEAVE = 'ctdb_etcd_lock leave';
 const WITHOUT_MEMBER = ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2'];
@@ -106,16 +98,7 @@ describe('leave', { skip: lacks('sandbox'), concurrency: 3 }, () => {
     assert.deepEqual(await filesOf(node), bare);
   });
 
-  for (const release of [
-    undefined,
-    RELEASE_1_3,
-    RELEASE_1_4,
-    RELEASE_1_5,
-    RELEASE_1_6,
-    RELEASE_1_7,
-    RELEASE_1_8,
-    PREVIOUS,
-  ])
+  for (const release of [undefined, RELEASE_1_3, RELEASE_1_4, PREVIOUS])
     test(
       `gives back the keys and the drop-in of a site${release ? `, also after release ${release.version}` : ''}`,
       { skip: release?.lacking },

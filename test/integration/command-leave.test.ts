@@ -5,18 +5,16 @@ import { shellWord } from '../../src/base/shell-word.ts';
 import { DONE, WOULD, makeSandbox } from '../support/join-sandbox.ts';
 import { lacks } from '../support/namespaces.ts';
 import {
-  PREVIOUS,
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
-  RELEASE_1_5,
-  RELEASE_1_6,
-  RELEASE_1_7,
-  RELEASE_1_8,
+  RELEASE_1_10_1,
+  RELEASE_1_11,
 } from '../support/previous-release.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 const LEAVE = 'ctdb_etcd_lock leave';
+const ETCDCTL = '. /etc/ctdb-etcd/etcdctl.sh; etcdctl --command-timeout 60s';
 const SITE = `cd /etc/ctdb
 printf '# \\344\\n[cluster]\\n  recovery lock = /shared/lock\\n  transport = tcp\\n' >ctdb.conf
 printf 'KeepaliveLimit=12' >ctdb.tunables
@@ -132,13 +130,7 @@ describe('leave', { skip: lacks('sandbox') }, () => {
     [RELEASE_1_2, 'a bare node', 'true', 'fs1=10.0.0.1', false],
     [RELEASE_1_2, 'a site', SITE, WITHOUT_MEMBER, false],
     [RELEASE_1_2, 'a site that has joined again since', SITE, WITHOUT_MEMBER, true],
-    [RELEASE_1_3, 'a site', SITE, WITHOUT_MEMBER, false],
-    [RELEASE_1_4, 'a site', SITE, WITHOUT_MEMBER, false],
-    [RELEASE_1_5, 'a site', SITE, WITHOUT_MEMBER, false],
-    [RELEASE_1_6, 'a site', SITE, WITHOUT_MEMBER, false],
-    [RELEASE_1_7, 'a site', SITE, WITHOUT_MEMBER, false],
-    [RELEASE_1_8, 'a site', SITE, WITHOUT_MEMBER, false],
-    [PREVIOUS, 'a site', SITE, WITHOUT_MEMBER, false],
+    ...[RELEASE_1_3, RELEASE_1_4, RELEASE_1_11].map((one) => [one, 'a site', SITE, WITHOUT_MEMBER, false]),
   ])
     test(`undoes the join of release ${release.version} on ${what}`, { skip: release.lacking }, async () => {
       const program = shellWord(await release.build());
@@ -153,4 +145,27 @@ describe('leave', { skip: lacks('sandbox') }, () => {
       await node.run(`${LEAVE} --force`);
       assert.deepEqual(await stateOf(node), original);
     });
+
+  for (const release of [RELEASE_1_2, RELEASE_1_3, RELEASE_1_4, RELEASE_1_10_1, RELEASE_1_11])
+    test(
+      `undoes a set-up of release ${release.version} that was renewed since`,
+      { skip: release.lacking },
+      async () => {
+        const program = shellWord(await release.build());
+        using node = await makeSandbox('10.0.0.1');
+        await node.run(SITE);
+        const original = await stateOf(node);
+        const join = await init(node, 'fs1=10.0.0.1 fs2=10.0.0.2,ctdb-only', program);
+        await node.run(`${join}; ${ETCDCTL} put x kept; ctdb_etcd_lock init --out ${directory}/${clusters}`);
+        const renewal = await node.run(join.replace(program, 'ctdb_etcd_lock'));
+        assert.match(renewal, /update \S+client.pem/);
+        assert.match(renewal, /update \S+member.pem/);
+        const restart =
+          'systemctl stop ctdb-etcd; while ss -Hltn | grep -q .; do :; done; systemctl enable ctdb-etcd';
+        assert.match(await node.run(`${restart}; ${ETCDCTL} get x`), /kept/);
+        // The renewal adds a tunable to the oldest set-ups, and `leave` keeps the backup of that second edit.
+        await node.run(`${LEAVE} --force; rm -f /etc/ctdb/ctdb.tunables.~2~`);
+        assert.deepEqual(await stateOf(node), original);
+      },
+    );
 });

@@ -1,4 +1,4 @@
-// The setting that etcd 3.6 has renamed, in local.env: `join`, `check`, and the blocks that add and remove it.
+// The setting that etcd 3.6 has renamed, in local.env: `join`, `check`, and the block that removes it.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
@@ -7,7 +7,6 @@ import { lacks } from '../support/namespaces.ts';
 import { waitFor } from '../support/wait.ts';
 
 const CHANGELOG = readFileSync(new URL('../../CHANGELOG.md', import.meta.url), 'utf8');
-const ADD = /^```sh downgrade-1\.6\n(.*)/m.exec(CHANGELOG)[1];
 const REMOVE = /^```sh remove-setting\n([^`]*)/m.exec(CHANGELOG)[1];
 const LOCAL = '/etc/ctdb-etcd/local.env';
 const OLD = 'ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION';
@@ -37,7 +36,7 @@ async function isWarned(node) {
 describe('local.env', { skip: lacks('sandbox') }, () => {
   test('with the line of a downgrade makes join refuse the step to etcd 3.6, until the line is removed', async () => {
     using node = await memberWith('3.5.32');
-    await node.run(ADD);
+    await node.run(`echo ${OLD}=true >${LOCAL}`);
     assert.equal((await node.try(joinWith('3.5.32'))).stderr, '');
     const files = await node.files();
     await assert.rejects(node.run(joinWith('3.6.14')), /local\.env.*\[join-settings\]/);
@@ -45,12 +44,14 @@ describe('local.env', { skip: lacks('sandbox') }, () => {
     await node.run(`${REMOVE}${joinWith('3.6.14')}`);
   });
 
-  test('loses the line also if its value is quoted, and keeps a false one', async () => {
+  test('loses the line also if its value is quoted, and keeps a false one, and its link', async () => {
     using node = await makeSandbox('10.0.0.1');
     const kept = `${OLD}="false"\nA=true\n`;
     const removed = `${OLD}="true"\n${NEW}='true'\n ${OLD} = true\r\n`;
-    await node.run(`mkdir -p /etc/ctdb-etcd; cat >${LOCAL} <<'END'\n${removed}${kept}END`);
-    assert.equal(await node.run(`${REMOVE}cat ${LOCAL}`), kept);
+    await node.run(
+      `mkdir -p /etc/ctdb-etcd; ln -s /run/own ${LOCAL}; cat >${LOCAL} <<'END'\n${removed}${kept}END`,
+    );
+    assert.equal(await node.run(`${REMOVE}cat /run/own`), kept);
   });
 
   test('is named by check only if both names have a value', async () => {
@@ -75,22 +76,6 @@ describe('local.env', { skip: lacks('sandbox') }, () => {
       using node = await makeSandbox('10.0.0.1');
       await node.run(`${INIT}; mkdir /etc/ctdb-etcd; echo ${other}=true >${LOCAL}`);
       assert.match(await node.run(`${joinWith(version)} 2>&1`), /local\.env.*\[join-settings\]/);
-    }
-  });
-
-  test('gets the name that suits the etcd, and keeps its link, a value of its own, and a last line without a newline', async () => {
-    using node = await memberWith('3.5.32');
-    const linesAfter = async (block) => (await node.run(`${block}\ncat /run/own`)).match(/.+/g);
-    await node.run(`${REMOVE}ln -s /run/own ${LOCAL}`);
-    for (const [version, name] of [
-      ['3.5.32', OLD],
-      ['3.6.14', NEW],
-    ]) {
-      await node.run(`printf A=1 >/run/own; ${joinWith(version)}`);
-      assert.deepEqual(await linesAfter(ADD), ['A=1', `${name}=true`]);
-      assert.deepEqual(await linesAfter(`${ADD}\n${REMOVE}`), ['A=1']);
-      await node.run(`echo ${name}=false >/run/own`);
-      assert.deepEqual(await linesAfter(ADD), [`${name}=false`]);
     }
   });
 });

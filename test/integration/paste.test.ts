@@ -12,7 +12,7 @@ import { makeSandbox } from '../support/join-sandbox.ts';
 import { addLogins, ROOT } from '../support/live-cluster.ts';
 import { helperProgram } from '../support/mutex-parent.ts';
 import { lacks } from '../support/namespaces.ts';
-import { RELEASE_1_10_1 } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_10_1 } from '../support/previous-release.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 
 // A lock string knows no quotes, and the path of the checkout can have a space.
@@ -168,21 +168,25 @@ void describe('join', { skip: lacks('mount', 'net', 'pid') }, () => {
     );
   });
 
-  test(
-    'that was interrupted leaves its next steps to the next run, also of 1.10.1',
-    { skip: RELEASE_1_10_1.lacking },
-    async () => {
-      using node = await makeSandbox('10.0.0.1');
-      await node.run(`${INIT}; ${JOIN}; ctdb_etcd_lock init --out /run/keys --profile fast
+  for (const [name, writer, reader] of [
+    ['', undefined, undefined],
+    [', also to that of the previous release', undefined, PREVIOUS],
+    [', also if it was that of 1.10.1', RELEASE_1_10_1, undefined],
+  ])
+    test(
+      `that was interrupted leaves its next steps to the next run${name}`,
+      { skip: (writer ?? reader)?.lacking },
+      async () => {
+        const joinBy = async (release) =>
+          release ? JOIN.replace('ctdb_etcd_lock', shellWord(await release.build())) : JOIN;
+        const first = await joinBy(writer);
+        using node = await makeSandbox('10.0.0.1');
+        await node.run(`${INIT}; ${first}; ctdb_etcd_lock init --out /run/keys --profile fast
       sed -n 's/.*cluster lock = //p' /etc/ctdb/ctdb.conf >/run/reclock
-      echo '[ $1 != daemon-reload ] || exit 1' >/run/hook; ${JOIN} && exit 1; rm /run/hook
-      cp /etc/ctdb-etcd/journal.json /run`);
-      assert.match(await node.run(onTerminal(JOIN)), /^ +systemctl restart ctdb\r$/m);
-      const previous = JOIN.replace('ctdb_etcd_lock', shellWord(await RELEASE_1_10_1.build()));
-      assert.match(
-        await node.run(`cp /run/journal.json /etc/ctdb-etcd; ${previous}`),
-        /^Next: .* systemctl restart ctdb$/m,
-      );
-    },
-  );
+      echo '[ $1 != daemon-reload ] || exit 1' >/run/hook; ${first} && exit 1; rm /run/hook`);
+        // A step of 1.10.1 is one string, so its command gets no line of its own.
+        const step = writer ? /^Next: systemctl restart ctdb,/m : /^ +systemctl restart ctdb\r$/m;
+        assert.match(await node.run(onTerminal(await joinBy(reader))), step);
+      },
+    );
 });
