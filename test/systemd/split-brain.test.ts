@@ -4,10 +4,14 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { pageBlock, PAGES } from '../support/page-blocks.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
+import { waitFor } from '../support/wait.ts';
+import { firstLoggedAtMs, WAIT_MS } from './machine.ts';
 import { listOf, setUp, Site, typeIn } from './site.ts';
 
 const STEPS = PAGES.get('when-it-fails.md').split('\n## Split brain\n')[1].split('\n## ')[0];
 const PASSWORDS = ['serving', 'stopped'];
+const SERVES = 'ctdb -T 5 nodestatus; ctdb -T 5 status | grep NORMAL';
+const SHUT_DOWN = /^Recovery lock configuration inconsistent/;
 
 let site, sid, fs1, fs2, fs3;
 
@@ -34,7 +38,7 @@ async function passwordsOn(node, user) {
 /** Waits until both sides lead and serve, and gives the user another password on each. */
 async function changeOnBothSides(user, serving, stopped) {
   const sides = [serving, stopped];
-  for (const node of sides) await node.until('ctdb -T 5 nodestatus; ctdb -T 5 status | grep NORMAL');
+  for (const node of sides) await node.until(SERVES);
   assert.notEqual(...(await on(sides, 'ctdb leader')));
   await on(site.nodes, `useradd ${user}`);
   await setPassword(serving, user, 'serving');
@@ -43,9 +47,12 @@ async function changeOnBothSides(user, serving, stopped) {
   assert.deepEqual(await passwordsOn(stopped, user), ['stopped']);
 }
 
-/** The page's steps. They include a backup and a restore only if the page links to them. */
+/** The page's steps. They include a start, a backup and a restore only if the page has them. */
 async function followPage(user, serving, stoppedSide, giveOneLock) {
   await on(stoppedSide, 'systemctl stop ctdb');
+  const servingSide = site.nodes.filter((node) => !stoppedSide.includes(node));
+  if (STEPS.includes('start it there'))
+    await Promise.all(servingSide.map((node) => node.until(`systemctl start ctdb; ${SERVES}`)));
   if (STEPS.includes('(jobs.md#back-up)')) await serving.until(pageBlock('sh back-up'));
   await on(site.nodes, 'systemctl stop ctdb');
   await giveOneLock();
@@ -87,6 +94,28 @@ test('after two locks in one etcd, all nodes have the password of the side that 
     await on(site.nodes, 'systemctl start ctdb');
   });
   await assertServingSideKept('bob');
+});
+
+test('after the network has healed first, and CTDB has shut down, all nodes have the password of the side that served', async () => {
+  await fs3.run(`systemctl stop ctdb; ${renameLock('FILES', 'OTHER')}`);
+  await cut(fs3, '--append');
+  await fs3.run('systemctl start ctdb');
+  await changeOnBothSides('dave', fs1, fs3);
+
+  const healedMs = Date.now();
+  await cut(fs3, '--delete');
+  await firstLoggedAtMs(site.nodes, SHUT_DOWN, healedMs);
+  const states = () => on(site.nodes, 'systemctl show --property ActiveState --value ctdb');
+  await waitFor('a node has shut down', async () => (await states()).includes('failed\n'), {
+    withinMs: WAIT_MS,
+    everyMs: 1_000,
+  });
+
+  await followPage('dave', fs1, [fs3], async () => {
+    await fs3.run(renameLock('OTHER', 'FILES'));
+    await on(site.nodes, 'systemctl start ctdb');
+  });
+  await assertServingSideKept('dave');
 });
 
 test('after two etcd clusters from join, all nodes have the password of the lone node that served', async () => {
