@@ -1,6 +1,6 @@
 import { BlockList, connect, isIP } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { readOwnAddresses } from '../base/interfaces.ts';
 import type { Endpoint } from '../config/config.ts';
 import { lookUp } from './names.ts';
 
@@ -30,15 +30,10 @@ async function areLoopback(endpoints: readonly Endpoint[]): Promise<boolean> {
   return Promise.race([all, delay(NAMES_LIMIT_MS, false, { ref: false })]);
 }
 
-/** The first of `addresses` that belongs to this host, however it is spelled. */
+/** The first of `addresses` that belongs to this host, however it is spelled. Undefined also when that is unknown. */
 function findOwn(addresses: readonly string[]): string | undefined {
   const own = new BlockList();
-  try {
-    for (const { address } of Object.values(networkInterfaces()).flatMap((found) => found ?? []))
-      own.addAddress(address, familyOf(address));
-  } catch {
-    // systemd's RestrictAddressFamilies= forbids the question.
-  }
+  for (const { address } of readOwnAddresses() ?? []) own.addAddress(address, familyOf(address));
   return addresses.find((address) => own.check(address, familyOf(address)));
 }
 

@@ -5,10 +5,10 @@
  */
 import { promises as dns } from 'node:dns';
 import { isIP, isIPv4, type LookupFunction } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ChannelOptions, experimental, Metadata, status } from '@grpc/grpc-js';
 import { errorText } from '../base/errors.ts';
+import { isInZone, readOwnAddresses } from '../base/interfaces.ts';
 
 /** The scheme of the targets whose names are found here: `etcd:HOST:PORT`. */
 export const SCHEME = 'etcd';
@@ -48,11 +48,11 @@ export const forgetAddressesOf = (host: string): boolean => known.delete(host);
 export function withNamedZone(address: string): string {
   const [bare = '', zone] = address.split('%');
   if (zone === undefined) return address;
-  const isMeant = ({ scopeid = 0 }): boolean => String(scopeid) === zone;
-  const interfaces = Object.entries(networkInterfaces());
-  const found = interfaces.find(([name, own]) => name === zone || own?.some(isMeant));
+  const own = readOwnAddresses();
+  if (own === undefined) return address;
+  const found = own.find((one) => isInZone(one, zone));
   if (found === undefined) throw new Error(`no network interface "${zone}" on this host`);
-  return `${bare}%${found[0]}`;
+  return `${bare}%${found.name}`;
 }
 
 /**

@@ -2,9 +2,9 @@
 import type { X509Certificate } from 'node:crypto';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { asDiagnostic, type EtcdError, errorText } from '../base/errors.ts';
+import { isInZone, readOwnAddresses } from '../base/interfaces.ts';
 import type { Endpoint, TlsConfig } from '../config/config.ts';
 import { makeTlsOptions } from '../etcd/tls.ts';
 import { type Diagnostic, paste } from '../base/diagnostic.ts';
@@ -97,13 +97,8 @@ export async function untrustedCertificates(
  * helper says.
  */
 export async function explainConnection(endpoint: Endpoint, tls: TlsConfig): Promise<Diagnostic | undefined> {
-  // A link-local address names its interface, or the number of it.
   const [, zone] = endpoint.host.split('%');
-  const interfaces = Object.entries(networkInterfaces());
-  if (
-    zone !== undefined &&
-    !interfaces.some(([name, own]) => name === zone || own?.some(({ scopeid }) => String(scopeid) === zone))
-  )
+  if (zone !== undefined && readOwnAddresses()?.some((own) => isInZone(own, zone)) === false)
     return {
       id: 'net-zone',
       message: `this host has no network interface "${zone}"`,
