@@ -104,7 +104,7 @@ describe('a dead member', { skip: lacks('sandbox'), concurrency: 7 }, () => {
       const { status, stdout, stderr } = await join();
       assert.equal(status, 0, stderr);
       assert.doesNotMatch(stderr, /\[join-quorum\]/);
-      assert.match(stdout, /remove the \w+ member fs3/);
+      assert.match(stdout, /raft leader.* fs3[^]*remove the \w+ member fs3/);
       assert.match(await logBeforeRemoval(leader), STREAM_LOST);
     });
 

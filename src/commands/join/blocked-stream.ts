@@ -6,6 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { paste } from '../../base/diagnostic.ts';
 import { errorText, SetupError } from '../../base/errors.ts';
+import { say } from '../../cli/layout.ts';
 import { PROGRAM } from '../../cli/table.ts';
 import { callGateway, type Gateway, type GatewayMember } from '../../etcd/gateway.ts';
 import { httpRequest } from '../../etcd/http.ts';
@@ -104,8 +105,12 @@ export async function untilStreamUnblocked(
   plan: Plan,
   { gateway }: View,
   member: GatewayMember,
-  { clock, interrupted }: CommandContext,
+  { clock, interrupted, out }: CommandContext,
 ): Promise<void> {
+  say(
+    out,
+    `Waiting up to ${WAIT_TIMEOUT_MS / 1_000} s until the raft leader can remove ${memberText(member)} without a stall`,
+  );
   const deadlineMs = clock.now() + WAIT_TIMEOUT_MS;
   let leader: { url: string; isUnblocked: ReturnType<typeof watch> } | undefined;
   let reason = '';
