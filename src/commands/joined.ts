@@ -8,8 +8,9 @@ import { parseLine } from '../config/line.ts';
 import { ctdbFile } from '../ctdb/files/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
 import { FILES } from '../setup/layout.ts';
+import { readSetting } from '../setup/member-data.ts';
 import { readIfPresent } from '../setup/plan.ts';
-import { isOwnAddress } from '../setup/reach.ts';
+import { ownerOf } from '../setup/reach.ts';
 import type { CommandContext } from './context.ts';
 
 /**
@@ -23,17 +24,18 @@ export async function joinedCluster(): Promise<Cluster | undefined> {
 /**
  * The node that this machine is. The address decides, as it does for `join`, because files can be lost or copied.
  * Without that address, the member's settings do.
- * @throws {SetupError} when those cannot be read
+ * @returns `unknown` if nothing shows it, and this process may not list the addresses
+ * @throws {SetupError} when those settings cannot be read
  */
-export async function ownNodeOf(cluster: Cluster): Promise<Node | undefined> {
-  try {
-    const node = cluster.nodes.find(({ address, isRetired }) => !isRetired && isOwnAddress(address));
-    if (node !== undefined) return node;
-  } catch {
-    // A monitor's sandbox without netlink.
-  }
-  const own = /^ETCD_NAME=(.*)/m.exec((await readIfPresent(FILES.settings))?.toString() ?? '')?.[1];
-  return membersOf(cluster).find(({ name }) => name === own);
+export async function ownNodeOf(cluster: Cluster): Promise<Node | 'none' | 'unknown'> {
+  const nodes = cluster.nodes.filter(({ isRetired }) => !isRetired);
+  const owners = nodes.map(({ address }) => ownerOf(address));
+  const node = nodes[owners.indexOf('own')];
+  if (node !== undefined) return node;
+  const own = await readSetting('ETCD_NAME');
+  return (
+    membersOf(cluster).find(({ name }) => name === own) ?? (owners.includes('unknown') ? 'unknown' : 'none')
+  );
 }
 
 /** The package installs a sample that has only comments. A file that cannot be read is left to the loader, which says why. */
@@ -56,7 +58,7 @@ export async function withMemberOnly(
   if (await isConfigured(ctdbFile(context.env, 'etcd'))) return context;
   const cluster = await joinedCluster();
   const node = cluster && (await ownNodeOf(cluster));
-  if (cluster === undefined || node?.runsCtdb !== false) return context;
+  if (cluster === undefined || typeof node !== 'object' || node.runsCtdb) return context;
   const keys = {
     hosts: membersOf(cluster).map(clientUrl).join(', '),
     ca_cert: FILES.ca,

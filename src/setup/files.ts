@@ -41,6 +41,23 @@ export function removeFile(path: string): Promise<void> {
   });
 }
 
+export interface Rights {
+  readonly uid: number;
+  readonly gid: number;
+  /** With an ACL, the bits of the group are its mask. */
+  readonly mode: number;
+}
+
+/** Follows no link, because the directory may belong to another user. The file is closed while its owner changes. */
+export function setRights(path: string, { uid, gid, mode }: Rights): Promise<void> {
+  return onPath(path, async () => {
+    await using file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    await file.chmod(0o600);
+    await file.chown(uid, gid);
+    await file.chmod(mode);
+  });
+}
+
 export type WriteOptions =
   | { readonly mode: number; readonly owner?: { readonly uid: number; readonly gid: number } }
   /** Makes the new file, empty and under another name, with the rights that it is to have unless a mode is given too. */

@@ -3,10 +3,10 @@
  * before the first step, so it covers an interrupted run too.
  */
 import { dirname } from 'node:path';
-import { type Advice, adviceText, type Diagnostic } from '../base/diagnostic.ts';
+import type { Advice, Diagnostic } from '../base/diagnostic.ts';
 import { SetupError } from '../base/errors.ts';
 import { EDITED_FILES, type EditedFile } from './ctdb-files.ts';
-import { makeDirectory, onPath, writeAtomically } from './files.ts';
+import { makeDirectory, onPath, type Rights, writeAtomically } from './files.ts';
 import { FILES } from './layout.ts';
 import { backupsOf, readIfPresent } from './plan.ts';
 import { linesSetting, valueIn, withSettings } from './settings.ts';
@@ -26,6 +26,8 @@ export interface FileChanges {
 interface WholeFile {
   /** The file that `join` replaced, in base64. */
   readonly before?: string;
+  /** The rights that it had, if it is a key. Its backup keeps its ACL, of which the mode has the mask. */
+  rights?: Rights;
   /** SHA-256 of each text that `join` has written. */
   written: readonly string[];
 }
@@ -44,17 +46,13 @@ export interface Journal {
   unfinished?: (Unsaid & { readonly inParts?: Unsaid }) | undefined;
 }
 
+/** A stored journal can have its advice as plain text, and the same in parts under `inParts`. */
 interface Unsaid {
   readonly warnings: readonly Diagnostic[];
   readonly next: readonly Advice[];
+  /** The running member has older settings than its files. */
+  readonly isRestartDue?: boolean;
 }
-
-/** Releases up to 1.10.1 can print only strings, and know nothing of `inParts`. */
-export const unfinishedOf = ({ warnings, next }: Unsaid): Journal['unfinished'] => ({
-  warnings: warnings.map((one) => ({ ...one, remedy: one.remedy && adviceText(one.remedy) })),
-  next: next.map(adviceText),
-  inParts: { warnings, next },
-});
 
 const FORMAT = 1;
 
@@ -71,7 +69,7 @@ export async function laterBackupsOf({ earlierBackups }: Journal, path: string):
   return (await backupsOf(path)).filter((backup) => !earlierBackups.includes(backup));
 }
 
-/** Release 1.3 recorded no whole files, and 1.4 no earlier backups. */
+/** These two fields were added to the format, so a stored journal can lack them. */
 type StoredJournal = Omit<Journal, 'wholeFiles' | 'earlierBackups'> & Partial<Journal>;
 
 export async function readJournal(): Promise<StoredJournal | undefined> {

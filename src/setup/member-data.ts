@@ -36,6 +36,10 @@ export function variableIn(file: Buffer | undefined, name: string): string | und
   return value === '' ? undefined : value;
 }
 
+/** A value of etcd.env, as the last `join` has written it. */
+export const readSetting = async (name: string): Promise<string | undefined> =>
+  variableIn(await readIfPresent(FILES.settings), name);
+
 /** The member's directories. */
 export interface DataPlace {
   readonly data: string;
@@ -79,7 +83,7 @@ async function isLogOf({ id }: Cluster, wal: string): Promise<boolean> {
 /** The settings of the last `join` say whose data this machine has, also where local.env has moved it. */
 async function refuseClone(bundle: Bundle): Promise<void> {
   const prefix = dataPrefixOf(bundle.cluster);
-  const joined = variableIn(await readIfPresent(FILES.settings), 'ETCD_DATA_DIR') ?? '';
+  const joined = (await readSetting('ETCD_DATA_DIR')) ?? '';
   if (!joined.startsWith(prefix) || joined === dataDirectoryOf(bundle)) return;
   const { data, wal } = await findDataPlace(joined);
   if (await hasLog(wal))
@@ -143,7 +147,7 @@ export async function hasBeenMember(bundle: Bundle, installed: Cluster | undefin
     variableIn(bootstrap, 'ETCD_INITIAL_CLUSTER_STATE') === 'existing'
   )
     return true;
-  // The only trace that release 1.2 leaves. A node that became a member later was not one in that list.
+  // The only trace in set-up format 1. A node that became a member later was not one in that list.
   if (installed !== undefined && membersOf(installed).some(({ name }) => name === bundle.node.name))
     return true;
   return (await findWayBack(bundle)) !== undefined;

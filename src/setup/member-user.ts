@@ -16,6 +16,9 @@ export interface MemberUser {
   readonly running: Ids | undefined;
 }
 
+export const hasOldNumbers = ({ uid, gid, running }: MemberUser): boolean =>
+  running !== undefined && (running.uid !== uid || running.gid !== gid);
+
 /** For env(1), as in the unit: winbindd can wait for CTDB, and CTDB for the member. */
 export const NO_WINBIND = '_NO_WINBINDD=1';
 
@@ -28,7 +31,7 @@ const NOT_FOUND = 2;
  * @param key a name or a number
  * @throws {SetupError} when the name services do not say
  */
-export async function findEntry(
+async function findEntry(
   run: RunCommand,
   database: 'passwd' | 'group',
   key = SERVICE,
@@ -38,6 +41,19 @@ export async function findEntry(
   if (outcome.kind === 'exited' && outcome.code === 0) return outcome.stdout.split(':');
   if (outcome.kind === 'exited' && outcome.code === NOT_FOUND) return undefined;
   throw failureOf(words, outcome);
+}
+
+/**
+ * The name of another user or group with this number. A second name service can still have the member's old entry.
+ * @throws {SetupError}
+ */
+export async function findOtherWith(
+  run: RunCommand,
+  database: 'passwd' | 'group',
+  id: number,
+): Promise<string | undefined> {
+  const [name] = (await findEntry(run, database, String(id))) ?? [];
+  return name === SERVICE ? undefined : name;
 }
 
 /**

@@ -4,6 +4,12 @@ import { errorText, SetupError } from '../base/errors.ts';
 // systemd gives a service 90 s to stop.
 const PROGRAM_TIMEOUT_MS = 100_000;
 
+/** Like `run`, with the time limit of a change. A lookup has to wait as long as useradd does for a silent LDAP server. */
+export const unhurried =
+  (run: RunCommand): RunCommand =>
+  (program, args) =>
+    run(program, args, PROGRAM_TIMEOUT_MS);
+
 /** Runs a program that has to succeed, and resolves to its output. */
 export async function mustRun(run: RunCommand, program: string, ...args: readonly string[]): Promise<string> {
   const outcome = await run(program, args, PROGRAM_TIMEOUT_MS);

@@ -1,5 +1,5 @@
 /**
- * The files that belong to `join` as a whole, and who may read them. `join` writes what these lists have, and `check` compares
+ * The files that belong to `join` as a whole. `join` writes what these lists have, and `check` compares
  * the node with the same lists.
  */
 import type { Cluster } from '../bundle/cluster.ts';
@@ -18,17 +18,15 @@ export interface NodeFile {
   readonly path: string;
   /** Its text, or the part of the bundle that it holds, which `check` cannot compare. Without either, only its rights count. */
   readonly content?: string | { readonly pem: 'ca' | 'client' | 'member' };
-  /** Not all users may read it. */
+  /** `secrets.ts` says who may read it. */
   readonly isSecret?: true;
-  /** A member reads it without privileges. The files that systemd reads for it are not of this kind. */
-  readonly isForMember?: true;
   /** A site may switch it off, by a link to /dev/null. */
   readonly mayBeMasked?: true;
 }
 
 /** Those of every node. */
 export const commonFilesOf = (cluster: Cluster): NodeFile[] => [
-  { path: FILES.ca, content: { pem: 'ca' }, isForMember: true },
+  { path: FILES.ca, content: { pem: 'ca' } },
   { path: FILES.client, content: { pem: 'client' }, isSecret: true },
   { path: FILES.etcdctl, content: etcdctlText(cluster) },
   // It can have an old password in it, and a key that `join` has replaced.
@@ -37,7 +35,7 @@ export const commonFilesOf = (cluster: Cluster): NodeFile[] => [
 
 export const memberFilesOf = (place: Place, program: EtcdProgram): NodeFile[] => [
   // etcd reads this file for each connection, so a renewal needs no restart.
-  { path: FILES.member, content: { pem: 'member' }, isSecret: true, isForMember: true },
+  { path: FILES.member, content: { pem: 'member' }, isSecret: true },
   { path: FILES.settings, content: settingsText(place, program) },
   { path: FILES.unit, content: unitText(program) },
 ];

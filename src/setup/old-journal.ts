@@ -1,6 +1,6 @@
 /**
- * The `join` of release 1.2 kept no journal, that of 1.3 none of whole files, and that of 1.4 none of the site's backups.
- * What they wrote follows from the cluster and from the texts, and what was there from their backups and the files' times.
+ * Set-up format 1 has no journal, and a stored journal can lack the whole files, or the site's backups.
+ * What `join` wrote then follows from the cluster and from the texts, and what was there from its backups and the files' times.
  */
 import { existsSync, lstatSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -25,7 +25,7 @@ import { backupsOf, readIfPresent } from './plan.ts';
 import { linesSetting } from './settings.ts';
 import { digestOf, isCredential, isFromRemoval, isMasked, noteWholeFile } from './whole-files.ts';
 
-/** SHA-256 of the two files without a header, as both releases wrote them. */
+/** SHA-256 of the two files without a header, as set-ups without a record of whole files have them. */
 const HANDOVER_FILES = new Map([
   [
     `${SYSTEMD_DIRECTORY}/ctdb.service.d/handover.conf`,

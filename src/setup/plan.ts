@@ -1,15 +1,16 @@
 import { constants, existsSync, lstatSync, readdirSync, realpathSync, type Stats } from 'node:fs';
-import { access, chown, link, readFile, realpath, stat } from 'node:fs/promises';
+import { access, link, realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunCommand } from '../base/command.ts';
 import type { Advice, Diagnostic } from '../base/diagnostic.ts';
-import { SetupError } from '../base/errors.ts';
+import { asDiagnostic, SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { FileError, readFileInTime, statInTime } from '../base/read-file.ts';
 import { say } from '../cli/layout.ts';
 import { type Output, printable } from '../cli/output.ts';
 import { utf8Of } from '../config/text-file.ts';
+import { createLike } from './acl.ts';
 import { makeDirectory, onPath, removeFile, writeAtomically } from './files.ts';
 import { mustRun } from './must-run.ts';
 
@@ -17,11 +18,13 @@ export interface Step {
   /** What it does, in the imperative. */
   readonly text: string;
   readonly apply: () => Promise<unknown>;
+  /** If it fails, that is a warning, and the other steps go on. */
+  readonly isRepair?: boolean;
 }
 
 export interface FileOptions {
-  /** Only root and that group may read the file. Other files keep their owner, mode and ACL. */
-  readonly secret?: { readonly groupOf: (() => Promise<number>) | undefined };
+  /** For a secret. Without it, a file keeps its owner, mode and ACL, and all users may read a new one. */
+  readonly write?: ((path: string, content: string | Buffer) => Promise<void>) | undefined;
   /** The step lists the lines that go and come, as this function shows them. */
   readonly show?: (line: string) => string;
   readonly hasBackup?: boolean;
@@ -95,23 +98,18 @@ function backupNumbersOf(path: string): number[] {
     .sort((a, b) => b - a);
 }
 
+/** The backups under this very path, the newest first. `join` makes none that is a link. */
+export const backupsBeside = (path: string): string[] =>
+  backupNumbersOf(path)
+    .map((number) => `${path}.~${number}~`)
+    .filter((backup) => lstatSync(backup, { throwIfNoEntry: false })?.isFile());
+
 /** The backups of a file, the newest first. Those of a link are beside its target. */
-export async function backupsOf(name: string): Promise<string[]> {
-  const path = existsSync(name) ? await realpath(name) : name;
-  return backupNumbersOf(path).map((number) => `${path}.~${number}~`);
-}
+export const backupsOf = async (name: string): Promise<string[]> =>
+  backupsBeside(existsSync(name) ? await realpath(name) : name);
 
-/** install(1) drops the ACL that the directory passes on. */
-const createWithoutAcl = (run: RunCommand, path: string): Promise<string> =>
-  mustRun(run, 'install', '--mode=600', '/dev/null', path);
-
-/** Only root and that group may read the file. With an ACL, the group's right would let all of its entries read too. */
-const writeForGroup = (run: RunCommand, path: string, content: string | Buffer, gid: number): Promise<void> =>
-  writeAtomically(path, content, {
-    create: (temporary) => createWithoutAcl(run, temporary),
-    mode: 0o640,
-    owner: { uid: 0, gid },
-  });
+/** The name that `cp --backup=numbered` gives the next one. */
+export const nextBackupOf = (path: string): string => `${path}.~${(backupNumbersOf(path)[0] ?? 0) + 1}~`;
 
 /** A path as the plan found it. Both are undefined if there is no file. */
 interface Found {
@@ -136,6 +134,10 @@ export class Plan {
   readonly checks: (() => Promise<void>)[] = [];
   /** What is left for the administrator to do. */
   readonly next: Advice[] = [];
+  /** The member needs a restart. A check says whether it may have one. */
+  isRestartDue = false;
+  /** The files that a step writes anew. */
+  readonly written = new Set<string>();
   readonly #run: RunCommand;
   readonly #found = new Map<string, Found>();
 
@@ -162,11 +164,17 @@ export class Plan {
   /** Takes the steps in their order, or only prints them. */
   async apply(isDry: boolean, out: Output, interrupted: AbortSignal): Promise<void> {
     if (!isDry) await this.#refuseChanged(this.#found.keys());
-    for (const { text, apply } of this.steps) {
+    for (const { text, apply, isRepair } of this.steps) {
       if (interrupted.aborted)
         throw new SetupError('join-interrupted', 'interrupted', 'repeat the command to finish');
-      if (!isDry) await apply();
-      say(out, `${isDry ? 'Would' : 'Done:'} ${text}`);
+      try {
+        if (!isDry) await apply();
+        say(out, `${isDry ? 'Would' : 'Done:'} ${text}`);
+      } catch (error) {
+        if (isRepair !== true) throw error;
+        const { id, message, remedy } = asDiagnostic(error);
+        this.warnings.push({ id, message: `cannot ${text}: ${message}`, remedy });
+      }
     }
   }
 
@@ -175,15 +183,8 @@ export class Plan {
     this.steps.push({ text, apply: () => this.#refuseChanged(paths).then(change) });
   }
 
-  /** Plans to give a secret to a group. No other user gains access by that. */
-  addGroup(text: string, name: string, groupOf: () => Promise<number>): void {
-    const give = async (): Promise<void> => {
-      const [path, gid] = [await realpath(name), await groupOf()];
-      const { uid, mode } = await stat(path);
-      if ((mode & 0o040) !== 0) await chown(path, uid, gid);
-      else await writeForGroup(this.#run, path, await readFile(path), gid);
-    };
-    this.steps.push({ text, apply: () => onPath(name, give) });
+  addRepair(text: string, apply: Step['apply']): void {
+    this.steps.push({ text, apply, isRepair: true });
   }
 
   /** Plans to remove a file, if there is one. */
@@ -198,13 +199,13 @@ export class Plan {
   }
 
   /**
-   * Plans to write a file, unless it is as wanted. The old one is kept under the name that `cp --backup=numbered` gives it.
+   * Plans to write a file, unless it is as wanted. The old one is kept as a backup, with its rights.
    * @returns whether the file changes
    */
   async addFile(
     name: string,
     content: string | Buffer,
-    { secret, show, hasBackup = true }: FileOptions = {},
+    { write, show, hasBackup = true }: FileOptions = {},
   ): Promise<boolean> {
     const before = await this.read(name);
     if (before?.equals(Buffer.from(content)) === true) return false;
@@ -214,30 +215,22 @@ export class Plan {
     while (!existsSync(parent)) parent = dirname(parent);
     await onPath(parent, () => access(parent, constants.W_OK));
     if (before !== undefined) await onPath(path, () => access(path, constants.W_OK));
-    const backup = `${path}.~${(backupNumbersOf(path)[0] ?? 0) + 1}~`;
-    // Node.js has no call for ACLs. Without its ACL, a file would give its group the rights of the ACL's mask.
-    const likeOld = {
-      create: async (temporary: string): Promise<void> => {
-        // The cp of coreutils 9.7 keeps an inherited ACL if the old file has none.
-        await createWithoutAcl(this.#run, temporary);
-        await mustRun(this.#run, 'cp', '--attributes-only', '--preserve=all', path, temporary);
-      },
-    };
+    const backup = nextBackupOf(path);
+    const likeOld = { create: (temporary: string) => createLike(this.#run, path, temporary) };
 
-    const write = async (): Promise<void> => {
+    const change = async (): Promise<void> => {
       await makeDirectory(dirname(path), 0o755); // the member has to reach its files
       // Not every file system has hard links.
       if (before !== undefined && hasBackup)
         await link(path, backup).catch(() => writeAtomically(backup, before, likeOld));
-      if (before !== undefined && secret === undefined) return writeAtomically(path, content, likeOld);
-      const gid = (await secret?.groupOf?.()) ?? 0;
-      if (gid !== 0) return writeForGroup(this.#run, path, content, gid);
-      return writeAtomically(path, content, { mode: secret ? 0o600 : 0o644, owner: { uid: 0, gid } });
+      if (write !== undefined) return write(path, content);
+      return writeAtomically(path, content, before ? likeOld : { mode: 0o644, owner: { uid: 0, gid: 0 } });
     };
     const text =
       before === undefined ? `create ${path}` : `update ${path}${hasBackup ? ` (backup: ${backup})` : ''}`;
     const lines = show === undefined ? [] : changedLines(before ?? '', content, show);
-    this.addChange([text, ...lines].join('\n'), [name], () => onPath(path, write));
+    this.addChange([text, ...lines].join('\n'), [name], () => onPath(path, change));
+    this.written.add(name);
     return true;
   }
 }

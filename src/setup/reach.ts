@@ -1,8 +1,8 @@
 /** What the members say to this node's client certificate, whether a port is open, and whose an address is. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { errorText, systemReason } from '../base/errors.ts';
+import { readOwnAddresses } from '../base/interfaces.ts';
 import { callGateway, countKeys, gatewayAt, type GatewayMember, PROBE_TIMEOUT_MS } from '../etcd/gateway.ts';
 
 /** PEM. */
@@ -47,8 +47,9 @@ export function probePort(address: string, port: number): Promise<'open' | 'clos
     .finally(() => socket.destroy());
 }
 
-/** Only the interfaces that are up count. */
-export const isOwnAddress = (address: string): boolean =>
-  Object.values(networkInterfaces())
-    .flat()
-    .some((one) => one?.address === address);
+/** Whose an address is. Only the interfaces that are up count. */
+export function ownerOf(address: string): 'own' | 'other' | 'unknown' {
+  const all = readOwnAddresses();
+  if (all === undefined) return 'unknown';
+  return all.some((one) => one.address === address) ? 'own' : 'other';
+}

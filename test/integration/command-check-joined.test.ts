@@ -129,6 +129,13 @@ describe('after join', { skip: lacks('sandbox') }, () => {
     await assertAtRisk(node, /^\/run\/wal .*inodes/);
   });
 
+  test("the kernel's CephFS, which reports -1 free inodes, raises no warning", async () => {
+    using node = await loneMember('ceph');
+    const stat = '#!/bin/sh\n[ $1 != --file-system ] && exec /usr/bin/stat "$@"; echo 1000 4194304 12 -1';
+    await node.run(`echo ${shellWord(stat)} >/run/bin/stat; chmod +x /run/bin/stat`);
+    assert.deepEqual(labels(await complaints(node)), ['warning members-few']);
+  });
+
   test('check exits with a warning while the disk of the log hangs', NEEDS_FUSE, async () => {
     using node = await loneMember('hang');
     await node.run('mkdir /run/wal; echo ETCD_WAL_DIR=/run/wal >/etc/ctdb-etcd/local.env');
@@ -149,26 +156,6 @@ describe('after join', { skip: lacks('sandbox') }, () => {
     const found = results.filter(({ id }) => id === 'joined-at-risk');
     assert.deepEqual(labels(found), ['warning joined-at-risk', 'note joined-at-risk']);
     assert.match(`${found[1].text} ${found[1].remedy}`, /\/var\/lib\/ctdb-etcd.* root/);
-  });
-
-  test('a member with the settings of 1.6.0 is outdated until its restart, not only until join', async () => {
-    using node = await loneMember('old');
-    const restart = async () => {
-      await node.run(
-        'systemctl stop ctdb-etcd; while : 2>/dev/null </dev/tcp/10.0.0.1/2380; do sleep 0.1; done',
-      );
-      await node.run('systemctl enable ctdb-etcd');
-      await waitFor('the member serves', async () => (await node.try('ctdb_etcd_lock status')).status === 1);
-    };
-    const remedies = async () =>
-      (await complaints(node)).flatMap(({ id, remedy }) => (id === 'joined-outdated' ? remedy : []));
-    await node.run('sed -i /SAN_VERIFICATION/d /etc/ctdb-etcd/etcd.env');
-    await restart();
-    assert.match(String(await remedies()), / join /);
-    await node.run(`ctdb_etcd_lock join ${directory}/old/old.bundle`);
-    assert.match(String(await remedies()), /restart ctdb-etcd/);
-    await restart();
-    assert.deepEqual(await remedies(), []);
   });
 
   test('the settings for etcd 3.5 are outdated once the member runs 3.6, and those for 3.6 never are', async () => {

@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { before, describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
 import { parseNodes } from '../../src/bundle/cluster.ts';
 import { formatBundle, readBundle } from '../../src/bundle/format.ts';
 import { runAdmin } from '../support/admin-command.ts';
 import { makeSandbox } from '../support/join-sandbox.ts';
 import { lacks } from '../support/namespaces.ts';
+import { PREVIOUS } from '../support/previous-release.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 let directory;
@@ -180,6 +182,22 @@ describe("join and CTDB's files", { skip: lacks('sandbox') }, () => {
     }
     assert.equal((await node.try(joinPlain())).stderr, '');
   });
+
+  test(
+    'the previous release and this one finish the failed run of the other',
+    { skip: PREVIOUS.lacking },
+    async () => {
+      const joins = [joinPlain(), joinPlain().replace('ctdb_etcd_lock', shellWord(await PREVIOUS.build()))];
+      for (const [first, second] of [joins, joins.toReversed()]) {
+        using node = await makeSandbox('10.0.0.1');
+        await node.run(`printf '[cluster]\ncluster lock = /shared/lock\n' >/etc/ctdb/ctdb.conf
+        echo 'if [ $1 = daemon-reload ]; then rm /run/hook; exit 1; fi' >/run/hook; ! ${first}`);
+        const { status, stdout, stderr } = await node.try(second);
+        assert.deepEqual([status, idsIn(stderr)], [0, ['join-migration']]);
+        assert.equal(stdout.match(/enable --now ctdb/g).length, 1);
+      }
+    },
+  );
 
   test('while CTDB runs with another lock, --dry-run shows all steps, and --prepare tests etcd', async () => {
     using node = await makeSandbox('10.0.0.1');

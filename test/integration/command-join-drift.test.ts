@@ -2,73 +2,29 @@
 // privileges, and restarts the machines.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { shellWord } from '../../src/base/shell-word.ts';
 import { makeSite } from '../support/join-network.ts';
-import { DONE, WOULD } from '../support/join-sandbox.ts';
+import {
+  AS_MEMBER,
+  AS_NOBODY,
+  assertMended,
+  assertWarned,
+  DROP_INS,
+  dropPrivileges,
+  findings,
+  joined,
+  KEYS,
+  MOVE_DATA,
+  READ_AS_OTHER,
+  RENUMBER_GROUP,
+  RESTART,
+  ROLES,
+  standIn,
+  UNIT,
+} from '../support/joined-node.ts';
 import { lacks } from '../support/namespaces.ts';
-import { RELEASE_1_10_1 } from '../support/previous-release.ts';
-
-const KEYS = '/etc/ctdb-etcd';
-const DROP_INS = '/etc/systemd/system/ctdb.service.d';
-const UNIT = '/etc/systemd/system/ctdb-etcd.service';
-const RESTART = /systemctl (restart|stop) ctdb-etcd/;
-const ROLES = {
-  'with CTDB and a member': ['fs1=10.0.0.1'],
-  'without a member': ['fs1=10.0.0.1,ctdb-only', 'fs2=10.0.0.2'],
-  'without CTDB': ['fs1=10.0.0.1,etcd-only', 'fs2=10.0.0.2,ctdb-only'],
-};
-const AS_MEMBER = 'setpriv --reuid=ctdb-etcd --regid=ctdb-etcd --clear-groups';
-const AS_NOBODY = 'setpriv --reuid=65534 --regid=65534 --clear-groups';
-
-async function joined(list = ROLES['with CTDB and a member'], release = undefined) {
-  const site = await makeSite();
-  await site.init(...list);
-  const node = await site.addLoneNode();
-  await node.run(release ? node.join.replace('ctdb_etcd_lock', shellWord(await release.build())) : node.join);
-  if (!list[0].includes('ctdb-only')) await node.untilServing();
-  return { ...node, renew: () => site.init(), [Symbol.dispose]: site[Symbol.dispose] };
-}
-
-/** What `check` says about the set-up and its secrets, as lines of verdict, identifier and text. */
-async function findings(node, command = 'ctdb_etcd_lock') {
-  const { results } = JSON.parse((await node.try(`${command} check --json`)).stdout);
-  return results
-    .filter(({ id }) => /^(joined|setup|warn)-/.test(id))
-    .map(({ verdict, id, text }) => `${verdict} ${id} ${text}`);
-}
-
-/** Asserts that there is one finding: a warning that the event script only logs. */
-async function assertWarned(node, says, command) {
-  const found = await findings(node, command);
-  assert.equal(found.length, 1, found.join('\n'));
-  assert.match(found[0], /^warning joined-(at-risk|outdated) [^[]*$/);
-  assert.match(found[0], says);
-}
-
-/** `check` warns, `--dry-run` announces the steps, `join` takes them, and nothing is left. */
-async function assertMended(node, says) {
-  await assertWarned(node, says);
-  const files = await node.files();
-  const announced = (await node.run(`${node.join} --dry-run`)).match(new RegExp(`^${WOULD} .*`, 'gm'));
-  assert.equal(await node.files(), files);
-  assert.ok((await node.run(node.join)).startsWith(announced.join('\n').replaceAll(WOULD, DONE)));
-  assert.deepEqual(await findings(node), []);
-  assert.match(await node.run(node.join), /^Nothing to change/);
-}
-
-const standIn = (node, name, body) =>
-  node.run(`printf '#!/bin/sh\\n%s\\n' ${shellWord(body)} >/run/bin/${name}; chmod +x /run/bin/${name}`);
-
-/** The sandbox's etcd runs as root, so another process stands for it. */
-const dropPrivileges = (node, environment = `set -a; . ${KEYS}/etcd.env`) =>
-  node.run(`${environment}
-    ${AS_MEMBER} sleep infinity >/dev/null 2>&1 & echo $! >/run/ctdb-etcd.pid
-    until grep -qx sleep /proc/$!/comm; do :; done`);
-
-// The copy belongs to root, as the data of the sandbox's etcd does.
-const MOVE_DATA = `cp -a /var/lib/ctdb-etcd/*/ /var/lib/moved; echo ETCD_DATA_DIR=/var/lib/moved >${KEYS}/local.env`;
-const RENUMBER_GROUP = 'sed -i s/^ctdb-etcd:/other:/ /etc/group; groupadd ctdb-etcd';
-const READ_AS_OTHER = `cd ${KEYS}; setpriv --reuid=65534 --regid=other --clear-groups find member.pem* -readable`;
+import { PREVIOUS } from '../support/previous-release.ts';
 
 describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, () => {
   for (const [role, list] of Object.entries(ROLES)) {
@@ -82,8 +38,8 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
       await assertMended(node, /^warning joined-at-risk/);
     });
 
-    test(`${role} is not one that 1.10.1 has set up`, { skip: RELEASE_1_10_1.lacking }, async () => {
-      using node = await joined(list, RELEASE_1_10_1);
+    test(`${role} is not one that the previous release has set up`, { skip: PREVIOUS.lacking }, async () => {
+      using node = await joined(list, PREVIOUS);
       assert.deepEqual(await findings(node), []);
     });
   }
@@ -132,12 +88,9 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     await node.renew();
     await assertMended(
       node,
-      /client\.pem, .*client\.pem\.~1~, .*journal\.json, .*member\.pem, .*member\.pem\.~1~$/,
+      /client\.pem, .*client\.pem\.~9~, .*client\.pem\.~1~, .*journal\.json, .*member\.pem, .*member\.pem\.~1~$/,
     );
-    assert.equal(
-      await node.run(`cd ${KEYS}; ${AS_NOBODY} find {client,member,journal}* -readable`),
-      'client.pem.~9~\n',
-    );
+    assert.equal(await node.run(`cd ${KEYS}; ${AS_NOBODY} find {client,member,journal}* -readable`), '');
     await node.run(`${AS_MEMBER} cat ${KEYS}/member.pem`);
   });
 
@@ -161,10 +114,10 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
   test('gives the member what it needs of a closed directory, and no more', async () => {
     using node = await joined();
     await node.run(`chmod -R go= ${KEYS}`);
-    await assertMended(node, /ctdb-etcd, .*ca\.pem, .*member\.pem$/);
+    await assertMended(node, /ctdb-etcd, .*member\.pem$/);
     assert.equal(
       await node.run(`cd ${KEYS}; stat -c %a . ca.pem member.pem client.pem etcd.env`),
-      '701\n604\n640\n600\n600\n',
+      '710\n644\n640\n600\n600\n',
     );
     await node.run(`${AS_MEMBER} cat ${KEYS}/ca.pem ${KEYS}/member.pem`);
   });
@@ -181,9 +134,11 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
       assert.match(await node.run(node.join), /^Nothing to change/);
     }
     await node.run('chmod 700 /etc/safe');
-    await assertWarned(node, /member\.pem$/);
-    assert.match((await node.try(node.join)).stderr, /member\.pem.*\[joined-at-risk\]/);
+    await assertWarned(node, /\/etc\/safe$/);
+    assert.match((await node.try(node.join)).stderr, /setfacl .*\/etc\/safe.*\[joined-at-risk\]/);
     assert.equal(await node.run('stat -c %a /etc/safe'), '700\n');
+    await node.run(`chmod 755 /etc/safe; setfacl -m u:ctdb-etcd:- ${KEYS}/ca.pem`);
+    await assertWarned(node, /an ACL .*ca\.pem$/);
   });
 
   test("does not show the member's key to an ACL that the directory passes on, or that a chmod has closed", async () => {
@@ -229,20 +184,38 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     }
   });
 
-  test('is told of an etcd that is too old under the same path, and gets its certificates renewed all the same', async () => {
+  test('is refused with an etcd that does not fit under the same path, before any file changes', async () => {
     using node = await joined();
     await node.run('until grep -q \'"cluster-version":"3.5"\' /run/etcd.log; do sleep 0.1; done');
     await standIn(node, 'named', 'echo etcd Version: 3.5.1');
     await node.run(`${node.join} --etcd /run/bin/named`);
-    await standIn(node, 'named', 'echo etcd Version: 3.4.23');
     await node.renew();
     // With a good etcd, the remedy for this is a restart.
     await dropPrivileges(node);
     await node.run(RENUMBER_GROUP);
-    const { status, stdout, stderr } = await node.try(`${node.join} --etcd /run/bin/named`);
-    assert.doesNotMatch(stderr, RESTART);
-    assert.match(`${status} ${stderr}`, /^2 .*\[join-version\]/);
-    assert.match(stdout, /update \S+member\.pem/);
+    const checked = async () => (await node.try('ctdb_etcd_lock check')).stdout;
+    assert.match(await checked(), RESTART);
+    const files = await node.files();
+    for (const version of ['3.4.23', '3.7.0']) {
+      await standIn(node, 'named', `echo etcd Version: ${version}`);
+      const { status, stdout, stderr } = await node.try(node.join);
+      assert.match(`${status} ${stderr}`, /^2 .*\[join-version\]/);
+      assert.equal(await node.files(), files);
+      const said = await checked();
+      assert.doesNotMatch(stdout + stderr + said, RESTART);
+      assert.match(said, /named is etcd/);
+    }
+  });
+
+  test('is told of the restart that a failed join has made due, once that is safe', async () => {
+    using node = await joined();
+    await node.run(`rm ${UNIT}; echo '[ $1 != daemon-reload ] || exit 1' >/run/hook`);
+    const failed = await node.try(node.join);
+    assert.equal(failed.status, 2);
+    assert.doesNotMatch(failed.stdout, RESTART);
+    await node.run('rm /run/hook');
+    assert.match(await node.run(node.join), RESTART);
+    assert.doesNotMatch(await node.run(node.join), RESTART);
   });
 
   test('is not told to restart for a new unit while its moved data belongs to another user', async () => {
@@ -311,18 +284,17 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     assert.deepEqual(await findings(node), []);
     assert.match(await node.run(node.join), RESTART);
     await standIn(node, 'getent', '[ "$2" = ctdb-etcd ] && exec /usr/bin/getent "$@"');
-    await assertWarned(node, /cannot tell .*old number/);
+    await assertWarned(node, /cannot tell .*getent/);
   });
 
-  for (const [why, drift, environment] of [
+  for (const [why, drift] of [
     ['its old group', RENUMBER_GROUP],
     ['its moved data', MOVE_DATA],
-    ['its old settings', 'true', ''],
   ])
     test(`is not told to stop the member because of ${why} while it could not come back`, async () => {
       using node = await joined();
       await node.run(`ln -s etcd /run/bin/named; ${node.join} --etcd /run/bin/named`);
-      await dropPrivileges(node, environment);
+      await dropPrivileges(node);
       await node.run(drift);
       const said = async () => (await node.try('ctdb_etcd_lock check')).stdout;
       const data = drift === MOVE_DATA ? '/var/lib/moved' : '/var/lib/ctdb-etcd';
@@ -338,7 +310,7 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     using node = await joined();
     await node.run(`kill -9 $(cat /run/ctdb-etcd.pid); rm /run/ctdb-etcd.pid; ${RENUMBER_GROUP}`);
     assert.equal(await node.run(READ_AS_OTHER), 'member.pem\n');
-    assert.match((await findings(node)).join('\n'), /^warning joined-at-risk .*group.*member\.pem$/m);
+    assert.match((await findings(node)).join('\n'), /^warning joined-at-risk other users .*member\.pem$/m);
     await node.renew();
     await node.run(node.join);
     assert.equal(await node.run(READ_AS_OTHER), '');
@@ -361,8 +333,9 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     await node.renew();
     await node.run(node.join);
     assert.deepEqual(await findings(node), []);
-    // The chgrp is that of the unit, at the next start.
-    await node.run(`${RENUMBER_GROUP}; chgrp ctdb-etcd ${KEYS}/member.pem`);
+    // A stored backup can have that mode. The chgrp is that of the unit, at the next start.
+    await node.run(`chown :ctdb-etcd ${KEYS}/member.pem.~1~; chmod 640 ${KEYS}/member.pem.~1~
+      ${RENUMBER_GROUP}; chgrp ctdb-etcd ${KEYS}/member.pem`);
     assert.equal(await node.run(READ_AS_OTHER), 'member.pem.~1~\n');
     await assertMended(node, /member\.pem\.~1~$/);
     assert.equal(await node.run(READ_AS_OTHER), '');
@@ -379,6 +352,78 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     assert.equal(await node.run('cat /run/asked'), '1\n');
     await standIn(node, 'getent', 'exec sleep infinity');
     await assertWarned(node, /cannot tell .*ctdb-etcd/);
+  });
+
+  test('waits in join for a name service that takes longer than check would', async () => {
+    using site = await makeSite();
+    await site.init(...ROLES['with CTDB and a member']);
+    const node = await site.addLoneNode();
+    // nslcd gives a silent LDAP server up after about 20 s.
+    await standIn(node, 'getent', '/usr/bin/getent "$@" || { sleep 20; exit 2; }');
+    assert.match(await node.run(node.join), /useradd/);
+  });
+
+  test("lets etcdctl work in a shell that is set to etcd's API v2", async () => {
+    using node = await joined();
+    await node.run(`export ETCDCTL_API=2; . ${KEYS}/etcdctl.sh; etcdctl endpoint health --cluster`);
+  });
+
+  test('leaves a user that another name service has', async () => {
+    using node = await joined();
+    await standIn(node, 'getent', `echo '${(await node.run('getent passwd ctdb-etcd')).trim()}'`);
+    await node.run('sed -i /^ctdb-etcd:/d /etc/passwd');
+    assert.doesNotMatch(await node.run('ctdb_etcd_lock leave --force'), /userdel/);
+  });
+
+  for (const [role, list] of Object.entries(ROLES))
+    test(`${role} is told to run join when the record itself is lost`, async () => {
+      using node = await joined(list);
+      for (const loss of [
+        `rm ${KEYS}/cluster.json`,
+        `find ${KEYS} -type f ! -name '*.pem' -delete`,
+        `rm -r ${KEYS}`,
+      ]) {
+        await node.run(loss);
+        const { results } = JSON.parse((await node.try('ctdb_etcd_lock check --json')).stdout);
+        const [{ id, remedy }, ...more] = results.filter((one) => one.id.startsWith('joined-'));
+        // Nothing tells that machine from one after --prepare.
+        const mayBePrepared = role === 'without CTDB' && loss.endsWith('.json');
+        assert.deepEqual([id, more], [mayBePrepared ? 'joined-prepared' : 'joined-at-risk', []], loss);
+        assert.match(remedy, / join with /);
+        assert.equal(/stop CTDB/.test(remedy), mayBePrepared);
+        await node.run(node.join);
+        assert.deepEqual(await findings(node), [], loss);
+      }
+    });
+
+  test('is not told to run join after leave, or with keys that were put there by hand', async () => {
+    using node = await joined();
+    await node.run(`mkdir /run/own; cp ${KEYS}/*.pem /etc/ctdb/etcd /run/own; ln -sf /dev/null ${DROP_INS}/wait-for-address.conf
+      ctdb_etcd_lock leave --force`);
+    assert.doesNotMatch((await findings(node)).join(), /joined-/);
+    await node.run(`mv /run/own/etcd /etc/ctdb; cp -a /run/own ${KEYS}`);
+    assert.doesNotMatch((await findings(node)).join(), /joined-/);
+  });
+
+  test('without netlink, gets a note, is not told to bring up its address, and hears of a member that is down', async () => {
+    using site = await makeSite();
+    await site.init(...ROLES['without a member']);
+    const [fs1, fs2] = [await site.addNode('fs1', '10.0.0.1'), await site.addNode('fs2', '10.0.0.2')];
+    for (const node of [fs2, fs1]) await node.run(node.join);
+    await fs2.untilServing();
+    const confined = `python3 ${shellWord(fileURLToPath(import.meta.resolve('../support/without-netlink.py')))}`;
+    assert.match(
+      (await findings(fs1, `${confined} ctdb_etcd_lock`)).join('\n'),
+      /^note joined-at-risk .*addresses$/,
+    );
+    assert.deepEqual(await findings(fs2, `${confined} ctdb_etcd_lock`), []);
+    assert.match((await fs1.try(`${confined} ${fs1.join}`)).stderr, /cannot tell.*\[join-address\]/);
+    await fs2.stopMember();
+    for (const command of ['check', 'status']) {
+      const { stdout, stderr } = await fs1.try(`${confined} ctdb_etcd_lock ${command}`);
+      assert.match(stdout + stderr, /\[net-refused\]/);
+    }
+    assert.match(await fs2.run(`${confined} ctdb_etcd_lock leave --force`), /userdel/);
   });
 
   test('without root, gets notes for what only root can find out', async () => {

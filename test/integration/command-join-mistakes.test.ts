@@ -187,7 +187,11 @@ describe('join', { skip: lacks('sandbox'), concurrency: 3 }, () => {
         [oldJoin, 1],
       ]) {
         const stepsOfJoin = async () => (await fs1.run(`${join} 2>&1`)).match(/^Done: \S+ \S+|restart/gm);
-        assert.deepEqual(await stepsOfJoin(), ['Done: update /etc/ctdb-etcd/cluster.json']);
+        // The text of the script differs between the releases too.
+        assert.deepEqual(
+          await stepsOfJoin(),
+          ['etcdctl.sh', 'cluster.json'].map((name) => `Done: update /etc/ctdb-etcd/${name}`),
+        );
         assert.equal(await stepsOfJoin(), null);
         await fs1.run(`grep '"ctdb_etcd_lock ${format}"' /etc/ctdb-etcd/cluster.json`);
       }

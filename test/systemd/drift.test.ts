@@ -5,7 +5,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { DONE, WOULD } from '../support/join-sandbox.ts';
-import { RELEASE_1_10_1 } from '../support/previous-release.ts';
+import { PREVIOUS } from '../support/previous-release.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { listOf, Site } from './site.ts';
 
@@ -22,7 +22,7 @@ async function complaints(node) {
   );
 }
 
-describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
+describe('a cluster that drifts', { skip: PREVIOUS.lacking }, () => {
   let site, fs1, fs2, fs3;
   const onAll = (script) => Promise.all(site.nodes.map((node) => node.run(script)));
 
@@ -67,7 +67,7 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
   }
 
   before(async () => {
-    const previous = await RELEASE_1_10_1.build();
+    const previous = await PREVIOUS.build();
     site = await Site.create('bookworm', 3);
     for (const number of [1, 2, 3]) await site.install(number);
     [fs1, fs2, fs3] = site.nodes;
@@ -83,11 +83,19 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
     await untilWell();
     await fs2.run(`mv ${DROP_INS}/handover.conf .; ln -s /dev/null ${DROP_INS}/handover.conf
       chgrp users ${KEYS}/client.pem; chmod 640 ${KEYS}/client.pem`);
-    t.diagnostic((await fs2.try('./ctdb_etcd_lock check --brief')).output);
     assert.deepEqual(await complaints(fs2), []);
     t.diagnostic(await fs2.until('ctdb_etcd_lock check --brief'));
-    assert.match(await site.runOn(fs2, JOIN), /^Nothing to change/);
     await fs2.run(`mv handover.conf ${DROP_INS}`);
+  });
+
+  test('stays well through a renewal by either release, which keeps that group', async () => {
+    for (const from of ['./', '']) {
+      await site.init(`${from}ctdb_etcd_lock init --name FILES --out files ${listOf(3).join(' ')}`);
+      for (const node of site.nodes) await site.runOn(node, `${from}${JOIN}`);
+      await untilWell();
+      assert.equal(await fs2.run(`stat -c '%a %G' ${KEYS}/client.pem`), '640 users\n');
+    }
+    assert.equal(await fs2.run(`find ${KEYS}/*.pem.~* -perm /077`), '');
   });
 
   test('gets its user back after /etc/passwd and /etc/group were handed out', async (t) => {
@@ -97,13 +105,11 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
   });
 
   test("is warned for as long as another user with the member's old numbers can read a key or the data", async (t) => {
-    await site.init(`ctdb_etcd_lock init --name FILES --out files ${listOf(3).join(' ')}`);
-    for (const node of site.nodes) await site.runOn(node, JOIN);
     await fs2.run('sed -i s/^ctdb-etcd:/other:/ /etc/passwd /etc/group');
     // find fails in a working directory that its user cannot enter.
     const readable = `cd /; setpriv --reuid=other --regid=other --clear-groups \
       find ${KEYS}/member.pem* /var/lib/ctdb-etcd -maxdepth 0 -readable -printf '%f '`;
-    assert.equal(await fs2.run(readable), 'member.pem member.pem.~1~ ctdb-etcd ');
+    assert.equal(await fs2.run(readable), 'member.pem ctdb-etcd ');
     const processes = await onAll(PROCESSES);
     assert.match(await site.runOn(fs2, JOIN), /"other".*\[joined-at-risk\]/);
     assert.deepEqual(await onAll(PROCESSES), processes);
@@ -147,7 +153,7 @@ describe('a cluster that drifts', { skip: RELEASE_1_10_1.lacking }, () => {
   test('lets its members into their directory after chmod 700', async (t) => {
     await onAll(`chmod 700 ${KEYS}`);
     await assertMended(t, 'joined-at-risk', /\/etc\/ctdb-etcd$/);
-    assert.equal(await fs1.run(`stat -c %a ${KEYS}`), '701\n');
+    assert.equal(await fs1.run(`stat -c %a ${KEYS}`), '710\n');
     await assertSurvivesRestart();
   });
 

@@ -5,12 +5,13 @@ import { paint } from '../../cli/output.ts';
 import { type Args, choiceOf } from '../../cli/table.ts';
 import { type Facts, gatherFacts, type InspectionOptions } from '../../inspect/facts.ts';
 import { FILES } from '../../setup/layout.ts';
+import { findUnrecorded } from '../../setup/unrecorded.ts';
 import { type CommandContext, type CommandStatus, unlessInterrupted } from '../context.ts';
 import { withMemberOnly } from '../joined.ts';
 import { readKnownNodes } from '../node-name.ts';
 import { runChecks } from './checklist.ts';
 import { statusOf } from './finding.ts';
-import { hasNothingToTest, inspectJoined, isPrepared } from './joined-facts.ts';
+import { hasNothingToTest, inspectJoined } from './joined-facts.ts';
 import { pluginResult } from './plugin.ts';
 import { reportBrief, reportJson, reportText } from './report.ts';
 
@@ -36,8 +37,9 @@ async function gather(
   context: CommandContext,
   how: InspectionOptions,
 ): Promise<void> {
-  if (options.config === undefined && isPrepared()) {
-    facts.joined = { state: 'prepared' };
+  const state = options.config === undefined ? await findUnrecorded(context.env) : undefined;
+  if (state !== undefined) {
+    facts.joined = { state };
     if (await hasNothingToTest(context)) return;
   }
   const naming = readKnownNodes(context.run).then((known) => (facts.knownNodes = known));

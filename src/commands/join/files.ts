@@ -1,91 +1,74 @@
-/** Brings files in line with their description. Their rights change only as far as they have to. */
+/** Writes the files of a description. A new key has the rights of `setup/secrets.ts` before it has its content. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { RunCommand } from '../../base/command.ts';
-import { asDiagnostic, DiagnosticError } from '../../base/errors.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { findClosed, findOpenBackups, isOpen, obstacleAt } from '../../setup/access.ts';
+import { createLike, createWithoutAcl } from '../../setup/acl.ts';
+import { setRights, writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { FILES, SERVICE } from '../../setup/layout.ts';
-import type { MemberUser } from '../../setup/member-user.ts';
-import { mustRun } from '../../setup/must-run.ts';
+import { findUser } from '../../setup/member-user.ts';
 import type { NodeFile } from '../../setup/node-files.ts';
-import { findForeignBackups } from '../../setup/old-ids.ts';
-import { type Plan, statIfPresent } from '../../setup/plan.ts';
-import { isCredential, isMasked, planWholeFile } from '../../setup/whole-files.ts';
+import { type FileOptions, type Plan, statIfPresent } from '../../setup/plan.ts';
+import { clientRightsFor, type KeyUser, MEMBER_KEY_MODE } from '../../setup/secrets.ts';
+import { isMasked, planWholeFile } from '../../setup/whole-files.ts';
 
-type GroupOf = () => Promise<number>;
+type Write = NonNullable<FileOptions['write']>;
 
-/** The group by which the member reads its key. One that runs is not restarted, and an earlier step may create the group. */
-export const memberGroupOf =
-  ({ running }: MemberUser, run: RunCommand): GroupOf =>
-  async () =>
-    running?.gid ?? Number((await mustRun(run, 'getent', 'group', SERVICE)).split(':')[2]);
+/** An earlier step may have created the group. If that has failed, the unit gives it the key once it exists. */
+export const memberKeyWriter =
+  ({ keyGid }: KeyUser, run: RunCommand): Write =>
+  async (path, content) => {
+    const gid = keyGid ?? (await findUser(run, 0)).gid ?? 0;
+    const create = (temporary: string): Promise<void> => createWithoutAcl(run, temporary);
+    return writeAtomically(path, content, { create, mode: MEMBER_KEY_MODE, owner: { uid: 0, gid } });
+  };
 
-export function planGroup(plan: Plan, path: string, groupOf: GroupOf): void {
-  plan.addGroup(`let the member's group read ${path}`, path, groupOf);
+/** The name of the issuer does not tell: the CAs of all clusters have the same. */
+function isKeyFrom(ca: string, pem: Buffer | string = ''): boolean {
+  try {
+    const certificate = new X509Certificate(pem);
+    return (
+      certificate.verify(new X509Certificate(ca).publicKey) &&
+      certificate.checkPrivateKey(createPrivateKey(pem))
+    );
+  } catch {
+    return false;
+  }
 }
 
-/** @returns the files whose content changes */
+/** Takes from client.pem all but the site's group and ACL. */
+export async function narrowClientKey(path: string): Promise<void> {
+  const stats = await statIfPresent(path);
+  const rights = stats && clientRightsFor(stats);
+  if (rights !== undefined) await setRights(path, rights);
+}
+
+/** @param old the content of client.pem. Only a key from the same CA passes its group and its ACL on */
+export const clientKeyWriter =
+  ({ ca }: Bundle, old: Buffer | undefined, run: RunCommand): Write =>
+  async (path, content) => {
+    if (!isKeyFrom(ca, old))
+      return writeAtomically(path, content, { mode: 0o600, owner: { uid: 0, gid: 0 } });
+    // Not afterwards: a descriptor that was opened meanwhile would stay open.
+    await narrowClientKey(path);
+    return writeAtomically(path, content, { create: (temporary) => createLike(run, path, temporary) });
+  };
+
+/**
+ * @param writeKey for the one that is secret
+ * @returns the paths whose content changes
+ */
 export async function planFiles(
   plan: Plan,
   journal: Journal,
   files: readonly NodeFile[],
   bundle: Bundle,
-  groupOf?: GroupOf,
-): Promise<NodeFile[]> {
+  writeKey?: Write,
+): Promise<string[]> {
   const changed = [];
-  for (const file of files) {
-    const { path, content, isSecret, isForMember, mayBeMasked } = file;
-    if (mayBeMasked && isMasked(path)) continue;
+  for (const { path, content, isSecret, mayBeMasked } of files) {
     const text = typeof content === 'object' ? bundle[content.pem] : content;
-    const memberGroup = isForMember && groupOf;
-    // A renewed key keeps the rights of the old one. A key of the site is put aside as it is, and passes on nothing.
-    const isNewSecret = isSecret && text !== undefined && !isCredential((await plan.read(path)) ?? '');
-    if (isSecret && !isNewSecret && isOpen(await statIfPresent(path))) {
-      // The member may be reading its key only because all users can.
-      if (memberGroup) planGroup(plan, path, memberGroup);
-      plan.addCommand('chmod', 'o-rwx', path);
-    }
-    for (const backup of isSecret ? await findOpenBackups(path) : [])
-      plan.addCommand('chmod', 'o-rwx', backup);
-    const options = isNewSecret ? { secret: { groupOf: memberGroup } } : {};
-    if (text !== undefined && (await planWholeFile(plan, journal, path, text, options))) changed.push(file);
+    if (text === undefined || (mayBeMasked && isMasked(path))) continue;
+    if (await planWholeFile(plan, journal, path, text, { write: isSecret && writeKey })) changed.push(path);
   }
   return changed;
-}
-
-/** The backups of the member's key keep their group, also the one that this run is about to make. */
-export async function planKeyBackups(
-  plan: Plan,
-  user: MemberUser,
-  isRenewed: boolean,
-  run: RunCommand,
-): Promise<void> {
-  const key = isRenewed ? await statIfPresent(FILES.member) : undefined;
-  const hasOldGid = key && [key, user.running ?? key].some(({ gid }) => gid !== 0 && gid !== user.gid);
-  if (hasOldGid !== true && (await findForeignBackups(user)).length === 0) return;
-  plan.steps.push({
-    text: `take the backups of ${FILES.member} from groups other than ${SERVICE}`,
-    apply: async () => {
-      for (const backup of await findForeignBackups(user)) await mustRun(run, 'chgrp', '0', backup);
-    },
-  });
-}
-
-/** Opens to the member what it needs. That comes after `planFiles`, because a closed directory may be all that hides a key. */
-export async function planMemberAccess(
-  plan: Plan,
-  files: readonly NodeFile[],
-  user: MemberUser,
-  run: RunCommand,
-): Promise<void> {
-  const closed = await findClosed(files, user, false, run).catch(asDiagnostic);
-  // The doubt must not keep certificates from being renewed.
-  if (closed instanceof DiagnosticError) {
-    plan.warnings.push(closed);
-    return;
-  }
-  for (const { path, lack, isSecret } of closed)
-    if (lack === undefined) plan.warnings.push({ id: 'joined-at-risk', ...obstacleAt(path) });
-    else if (isSecret && lack !== 'u+r') planGroup(plan, path, memberGroupOf(user, run));
-    else plan.addCommand('chmod', lack, path);
 }

@@ -6,9 +6,11 @@ import { parseLockString } from '../../ctdb/files/lock-string.ts';
 import { readRunningLock } from '../../setup/ask-ctdb.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { FILES } from '../../setup/layout.ts';
+import { unhurried } from '../../setup/must-run.ts';
 import { commonFilesOf } from '../../setup/node-files.ts';
 import type { Plan } from '../../setup/plan.ts';
-import { planFiles } from './files.ts';
+import { clientKeyWriter, planFiles } from './files.ts';
+import { planRepairs } from './repairs.ts';
 
 /** Keys for another etcd may be those of the running lock, whose helper reads them anew for each connection. */
 export async function planKeys(
@@ -25,7 +27,10 @@ export async function planKeys(
   if (isForeign && isPreparing && !node.runsEtcd) return;
   // Otherwise the plan for CTDB's files refuses every other lock.
   if (isForeign && (isPreparing || !node.runsCtdb)) await refuseRunningHelper(run);
-  await planFiles(plan, journal, commonFilesOf(cluster), bundle);
+  const write = clientKeyWriter(bundle, oldClient, unhurried(run));
+  await planFiles(plan, journal, commonFilesOf(cluster), bundle, write);
+  // With a member, they come after its key.
+  if (!node.runsEtcd) await planRepairs(plan, journal, undefined, unhurried(run));
 }
 
 async function refuseRunningHelper(run: RunCommand): Promise<void> {

@@ -11,6 +11,7 @@ import {
   type GatewayMember,
   PROBE_TIMEOUT_MS,
 } from '../../etcd/gateway.ts';
+import type { Version } from '../../setup/versions.ts';
 
 // etcd gives up on a proposal after 7 s.
 const CHANGE_TIMEOUT_MS = 10_000;
@@ -87,25 +88,11 @@ const otherMembersOf = ({ cluster, node }: Bundle): Node[] =>
 export const surveyOthers = (bundle: Bundle): Promise<Survey> =>
   survey(otherMembersOf(bundle).map(clientUrl), bundle);
 
-export interface Version {
-  readonly host: string;
-  readonly etcdserver?: string;
-  readonly etcdcluster?: string;
-}
-
 export const versionAt = (gateway: Gateway): Promise<Version | Failure> =>
   callGateway(gateway, '/version').then(
     (version) => ({ ...version, host: new URL(gateway.url).host }),
     (error: unknown) => failureOf(gateway.url, error),
   );
-
-/** Those of all members that answer, this node's included. */
-export async function readVersions({ cluster, ca, client }: Bundle): Promise<Version[]> {
-  const answers = await Promise.all(
-    membersOf(cluster).map((one) => versionAt(gatewayAt(clientUrl(one), ca, client))),
-  );
-  return answers.filter((one) => 'host' in one);
-}
 
 /** Asks the other members of the list as this node's member would. */
 export async function probePeers(bundle: Bundle): Promise<(Version | Failure)[]> {

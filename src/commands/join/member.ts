@@ -1,47 +1,47 @@
 /** The node's etcd member. A running member is never restarted: another one may be down, and the quorum would go. */
 import type { RunCommand } from '../../base/command.ts';
-import { adviceText, paste } from '../../base/diagnostic.ts';
+import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
-import { insisting } from '../../setup/ask-ctdb.ts';
+import { findDrift } from '../../setup/drift.ts';
+import { findEtcd } from '../../setup/etcd-program.ts';
 import { writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { FILES, NO_RESTART_YET, RESTART_MEMBER, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import {
   checkDataPlace,
-  type DataPlace,
   discardCommand,
   findWayBack,
   hasBeenMember,
   hasLog,
 } from '../../setup/member-data.ts';
-import { bootstrapText, closedBootstrapText, programIn, settingsText } from '../../setup/member-files.ts';
-import { findUser, type MemberUser, NO_WINBIND } from '../../setup/member-user.ts';
-import { mustRun } from '../../setup/must-run.ts';
-import { filesOf, memberFilesOf } from '../../setup/node-files.ts';
 import {
-  findForeignData,
-  findTakenIds,
-  foreignDataRisk,
-  isKeyForeign,
-  takenIdsRisk,
-} from '../../setup/old-ids.ts';
+  bootstrapText,
+  closedBootstrapText,
+  type EtcdProgram,
+  programIn,
+  settingsText,
+} from '../../setup/member-files.ts';
+import { type MemberUser, NO_WINBIND } from '../../setup/member-user.ts';
+import { mustRun, unhurried } from '../../setup/must-run.ts';
+import { commonFilesOf, memberFilesOf } from '../../setup/node-files.ts';
 import type { Plan } from '../../setup/plan.ts';
+import { findKeyUser } from '../../setup/secrets.ts';
 import { findConflict } from '../../setup/settings-conflict.ts';
 import { readUnit } from '../../setup/systemd.ts';
+import { checkGuessedEtcd, checkVersions, readVersions } from '../../setup/versions.ts';
 import { noteWholeFile, planWholeFile } from '../../setup/whole-files.ts';
 import type { CommandContext } from '../context.ts';
-import { findEtcd } from './etcd-program.ts';
-import { memberGroupOf, planFiles, planGroup, planKeyBackups, planMemberAccess } from './files.ts';
+import { memberKeyWriter, planFiles } from './files.ts';
 import { isStillLearner, promote } from './learner.ts';
-import { readVersions, surveyOthers } from './live-cluster.ts';
+import { surveyOthers } from './live-cluster.ts';
 import { refuseCrashingMember, start } from './member-process.ts';
 import { planMembership, refuseOtherCluster } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
+import { planRepairs } from './repairs.ts';
 import { refuseOutdatedList } from './succession.ts';
-import { checkGuessedEtcd, checkVersions } from './versions.ts';
 
 /** @param installed this cluster as of the last complete `join` */
 export async function planMember(
@@ -74,11 +74,12 @@ export async function planMember(
   if (!unit.isRunning) await planOtherEtcd(plan, bundle.node, run);
 
   const isNew = !(await hasLog(place.wal));
-  const hasNewPath = programIn(await plan.read(FILES.unit)) !== program.path;
-  if (!isNew && hasNewPath) {
-    const versions = await readVersions(bundle);
+  if (!isNew) {
+    // Also under the unit's own path, where the binary can have been replaced.
+    const versions = await readVersions(bundle.cluster, bundle);
     checkVersions(program, versions);
-    if (options.etcd === undefined) checkGuessedEtcd(program, versions, bundle, journal);
+    if (options.etcd === undefined && programIn(await plan.read(FILES.unit)) !== program.path)
+      checkGuessedEtcd(program, versions, bundle, journal);
   }
   let isLearner = !isNew && (await isStillLearner(bundle, place));
   if (isNew) {
@@ -98,23 +99,24 @@ export async function planMember(
       message: 'the member has its data, so it is not replaced',
       remedy: ['if that data is damaged, first run', discardCommand(place)],
     });
-  const user = await findUser(insisting(run), unit.pid);
-  planUser(plan, user, run);
-  const files = memberFilesOf(bundle, program);
-  const groupOf = memberGroupOf(user, run);
-  if (await isKeyForeign(user, insisting(run))) planGroup(plan, FILES.member, groupOf);
-  const changed = await planFiles(plan, journal, files, bundle, groupOf);
-  const isRenewed = changed.some(({ path }) => path === FILES.member);
-  await planKeyBackups(plan, user, isRenewed, run);
-  await planMemberAccess(plan, filesOf(bundle, program), user, insisting(run));
+  const pid = isNew ? 0 : unit.pid;
+  const user = await findKeyUser(unhurried(run), pid);
+  planUser(plan, user, !isNew, run);
+  const write = memberKeyWriter(user, unhurried(run));
+  const changed = await planFiles(plan, journal, memberFilesOf(bundle, program), bundle, write);
+  await planRepairs(plan, journal, user, unhurried(run));
+  const hasNewSettings = changed.some((path) => path !== FILES.member);
+  plan.isRestartDue =
+    !isNew && unit.isActive && (hasNewSettings || journal.unfinished?.isRestartDue === true);
   // Those steps may be all that a member lacks which keeps exiting.
   const isUnmended = options['dry-run'] && plan.steps.length > 0;
-  // The binary can have been replaced under its path. That must not keep certificates from being renewed.
-  const checkProgram = async (): Promise<void> => {
-    if (!isNew && !hasNewPath) checkVersions(program, await readVersions(bundle));
-  };
+  const report = (): Promise<void> => reportMember(plan, bundle, program, pid, context);
   if (isNew || !unit.isRunning || !unit.isEnabled) {
-    const apply = (): Promise<void> => checkProgram().then(() => start(bundle, place.wal, context));
+    const apply = (): Promise<void> =>
+      start(bundle, place.wal, context).catch(async (error: unknown) => {
+        await report(); // a closed directory may be the reason
+        throw error;
+      });
     plan.steps.push({ text: `enable and start ${SERVICE}.service`, apply });
   }
   const closed = closedBootstrapText(bundle);
@@ -132,39 +134,39 @@ export async function planMember(
       text: 'promote the learner, once it has caught up',
       apply: () => promote(bundle, context),
     });
-  // First, because a member with the wrong binary does not survive a restart.
-  plan.checks.push(checkProgram);
-  if (!isNew) plan.checks.push(() => reportOldIds(plan, place, unit.pid, insisting(run)));
+  plan.checks.push(report);
   if (!isNew && !isLearner && !isUnmended && (unit.isRunning ? unit.hasRestarted : !options['dry-run']))
     plan.checks.push(() => refuseCrashingMember(bundle, place, context));
-  if (!isNew && unit.isActive && changed.some(({ isForMember }) => !isForMember))
-    plan.next.push(RESTART_MEMBER);
 }
 
-/** After the steps, which can have given the user or the group a new number. */
-async function reportOldIds(plan: Plan, place: DataPlace, pid: number, run: RunCommand): Promise<void> {
-  const user = await findUser(run, pid);
-  const { uid, gid, running } = user;
-  const isSafe = (): boolean => !plan.warnings.some(({ id }) => id === 'joined-at-risk');
-  const data = await findForeignData(place, user, run);
-  if (data.length > 0) plan.warnings.push({ id: 'joined-at-risk', ...foreignDataRisk(data, user, isSafe()) });
-  if (!isSafe())
-    for (const [index, next] of plan.next.entries())
-      if (adviceText(next) === adviceText(RESTART_MEMBER)) plan.next[index] = NO_RESTART_YET;
-  // A dry run has not created them.
-  if (uid === undefined || gid === undefined || running === undefined) return;
-  const others = await findTakenIds(user, run);
-  if (others.length > 0) plan.warnings.push({ id: 'joined-at-risk', ...takenIdsRisk(others, isSafe()) });
-  // The next new user or group can get the old number.
-  else if (isSafe() && (running.uid !== uid || running.gid !== gid)) plan.next.push(RESTART_MEMBER);
+/** Says what the steps have not repaired, as `check` would. They can have given the user or the group a new number. */
+async function reportMember(
+  plan: Plan,
+  place: Bundle,
+  program: EtcdProgram,
+  pid: number,
+  { run, env }: CommandContext,
+): Promise<void> {
+  const files = [...commonFilesOf(place.cluster), ...memberFilesOf(place, program)];
+  const member = { place, program: program.path, pid, hasAnswered: false };
+  const { userRisks, restart } = await findDrift(files, member, { run: unhurried(run), env });
+  for (const { message, remedy, isRepairable } of userRisks)
+    if (isRepairable !== true) plan.warnings.push({ id: 'joined-at-risk', message, remedy });
+  // The next new user or group can get an old number.
+  if (restart !== undefined && (plan.isRestartDue || restart.hasOldNumbers))
+    plan.next.push(await restart.advise());
 }
 
-/** A site can have lost either of user and group. At its next start, the unit hands the member's files to their new numbers. */
-function planUser(plan: Plan, { uid, gid }: MemberUser, run: RunCommand): void {
+/**
+ * A site can have lost either of user and group. At its next start, the unit hands the member's files to their new numbers.
+ * @param isRepair the member has run before
+ */
+function planUser(plan: Plan, { uid, gid }: MemberUser, isRepair: boolean, run: RunCommand): void {
   const add = (...words: string[]): void => {
     plan.steps.push({
       text: `run ${words.join(' ')}`,
       apply: () => mustRun(run, 'env', NO_WINBIND, ...words),
+      isRepair,
     });
   };
   const group = gid === undefined ? ['--user-group'] : ['-g', SERVICE];

@@ -10,6 +10,7 @@ import type { GatewayMember } from '../../etcd/gateway.ts';
 import { STATE_DIRECTORY } from '../../setup/layout.ts';
 import type { Bootstrap, EtcdProgram } from '../../setup/member-files.ts';
 import type { Plan, Step } from '../../setup/plan.ts';
+import { checkVersions } from '../../setup/versions.ts';
 import type { CommandContext } from '../context.ts';
 import { untilStreamUnblocked } from './blocked-stream.ts';
 import {
@@ -26,7 +27,6 @@ import {
   type View,
 } from './live-cluster.ts';
 import { refuseOutdatedList } from './succession.ts';
-import { checkVersions } from './versions.ts';
 
 export const START_OVER = 'follow "Start over" in the manual';
 

@@ -3,15 +3,15 @@ import { existsSync } from 'node:fs';
 import { chown, readFile, realpath, rename } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { CLIENT_PORT } from '../../bundle/cluster.ts';
-import { insisting } from '../../setup/ask-ctdb.ts';
 import { onPath, syncDirectory } from '../../setup/files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
-import { asidePrefixOf, findDataPlace, partsOf, variableIn } from '../../setup/member-data.ts';
-import { findEntry } from '../../setup/member-user.ts';
+import { asidePrefixOf, findDataPlace, partsOf, readSetting } from '../../setup/member-data.ts';
 import { type Plan, readIfPresent } from '../../setup/plan.ts';
-import { isOwnAddress, listMembers } from '../../setup/reach.ts';
+import { listMembers, ownerOf } from '../../setup/reach.ts';
 import { readUnit } from '../../setup/systemd.ts';
 import type { CommandContext } from '../context.ts';
+
+const USERS = '/etc/passwd';
 
 const textOf = async (path: string): Promise<string> => (await readIfPresent(path))?.toString() ?? '';
 
@@ -22,7 +22,7 @@ export async function planMember(plan: Plan, { run, clock }: CommandContext): Pr
     plan.addCommand('systemctl', 'disable', '--now', SERVICE);
   }
   const seconds = Math.floor(clock.wallNow() / 1_000);
-  const standard = variableIn(await readIfPresent(FILES.settings), 'ETCD_DATA_DIR') ?? STATE_DIRECTORY;
+  const standard = (await readSetting('ETCD_DATA_DIR')) ?? STATE_DIRECTORY;
   const place = await findDataPlace(standard);
   const isMoved = place.data !== standard || place.wal !== `${standard}/member/wal`;
   const moves =
@@ -40,9 +40,10 @@ export async function planMember(plan: Plan, { run, clock }: CommandContext): Pr
   }
   // The user owns the directories that the site has made for the data.
   if (isMoved) return;
-  // A user with another home is not the one that `join` made.
-  if ((await findEntry(insisting(run), 'passwd'))?.[5] === STATE_DIRECTORY)
-    plan.addCommand('userdel', SERVICE);
+  // userdel knows only this file, and a user with another home is not the one that `join` made.
+  const users = await onPath(USERS, () => readFile(USERS, 'latin1'));
+  const entry = users.split('\n').find((line) => line.startsWith(`${SERVICE}:`));
+  if (entry?.split(':')[5] === STATE_DIRECTORY) plan.addCommand('userdel', SERVICE);
 }
 
 /** A mount point cannot be renamed, and one further down would bring the data back with the next boot. */
@@ -54,10 +55,10 @@ async function hasMounts(): Promise<boolean> {
 
 /** Says what becomes of the other members without this one. */
 async function reportQuorum(plan: Plan): Promise<void> {
-  const own = /^ETCD_ADVERTISE_CLIENT_URLS=(.+)$/m.exec(await textOf(FILES.settings))?.[1];
+  const own = await readSetting('ETCD_ADVERTISE_CLIENT_URLS');
   const address = /\/\/\[?(.+?)\]?:\d+$/.exec(own ?? '')?.[1];
   // The member cannot run without its address, so the others lose nothing here.
-  if (address !== undefined && !isOwnAddress(address)) {
+  if (address !== undefined && ownerOf(address) === 'other') {
     plan.next.push(
       `the member at ${address} stays in etcd, and this machine does not have that address: if it is a clone, leave the original as it is, and run join with this machine's bundle`,
     );

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkVersions } from '../../../src/commands/join/versions.ts';
+import { checkVersions } from '../../../src/setup/versions.ts';
 
 for (const [minor, etcdserver, etcdcluster, fits] of [
   [6, '3.4.23', '3.4.0', false],
   [6, '3.4.23', 'not_decided', false],
   [4, '3.6.6', 'not_decided', false],
   [4, '3.5.16', '3.5.0', false],
+  // The last member with 3.4 is down.
+  [6, '3.5.16', '3.4.0', false],
   [6, '3.5.16', '3.5.0', true],
   [5, '3.5.30', '3.5.0', true],
   // In the middle of an upgrade, and before all first members have started.

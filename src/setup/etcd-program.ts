@@ -1,14 +1,14 @@
 /** The etcd binary that the member runs. */
 import { lstat, readlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { RunCommand } from '../../base/command.ts';
-import { paste } from '../../base/diagnostic.ts';
-import { SetupError, systemReason } from '../../base/errors.ts';
-import { quote } from '../../base/quote.ts';
-import { outputOf } from '../../ctdb/tool/run.ts';
-import { FILES } from '../../setup/layout.ts';
-import { type EtcdProgram, programIn } from '../../setup/member-files.ts';
-import { readIfPresent } from '../../setup/plan.ts';
+import type { RunCommand } from '../base/command.ts';
+import { paste } from '../base/diagnostic.ts';
+import { SetupError, systemReason } from '../base/errors.ts';
+import { quote } from '../base/quote.ts';
+import { outputOf } from '../ctdb/tool/run.ts';
+import { FILES } from './layout.ts';
+import { type EtcdProgram, programIn } from './member-files.ts';
+import { readIfPresent } from './plan.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
 // Linux's own limit (path_resolution(7)).

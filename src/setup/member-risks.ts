@@ -2,14 +2,14 @@
  * A running member shows nothing of what it needs only at a start, or when its log grows. Programs look at the files, so
  * that a file system that hangs holds no thread of this process.
  */
-import type { CommandOutcome, RunCommand } from '../../base/command.ts';
-import { asDiagnostic, DiagnosticError, errorText } from '../../base/errors.ts';
-import { outputOf } from '../../ctdb/tool/run.ts';
-import type { JoinedRisk } from '../../inspect/joined.ts';
-import { FILES } from '../../setup/layout.ts';
-import { findDataPlace } from '../../setup/member-data.ts';
-import { readIfPresent } from '../../setup/plan.ts';
-import { findConflict } from '../../setup/settings-conflict.ts';
+import type { CommandOutcome, RunCommand } from '../base/command.ts';
+import { asDiagnostic, DiagnosticError, errorText } from '../base/errors.ts';
+import { outputOf } from '../ctdb/tool/run.ts';
+import { FILES } from './layout.ts';
+import { findDataPlace } from './member-data.ts';
+import { readIfPresent } from './plan.ts';
+import { type Risk, unlessNotRoot } from './risk.ts';
+import { findConflict } from './settings-conflict.ts';
 
 const TIMEOUT_MS = 3_000;
 // etcd reserves each file of its log as a whole, with 64 MB, and exits if it cannot. The rest is time to make room.
@@ -25,7 +25,7 @@ export async function findRisks(
   run: RunCommand,
   program: string | undefined,
   standard: string,
-): Promise<JoinedRisk[]> {
+): Promise<Risk[]> {
   const risks = await Promise.all([programRisk(run, program), diskRisk(run, standard), settingsRisk()]);
   return risks.filter((risk) => risk !== undefined);
 }
@@ -36,7 +36,7 @@ function whyFailed(outcome: CommandOutcome): string {
   return outcome.kind === 'exited' ? errorText(outcome.stderr.replace(/.*: /s, '')) : outcome.kind;
 }
 
-async function programRisk(run: RunCommand, program: string | undefined): Promise<JoinedRisk | undefined> {
+async function programRisk(run: RunCommand, program: string | undefined): Promise<Risk | undefined> {
   if (program === undefined) return undefined; // the unit is missing or outdated
   const outcome = await run('stat', ['--dereference', '--format=%A', program], TIMEOUT_MS);
   const mode = outputOf(outcome);
@@ -51,7 +51,7 @@ async function programRisk(run: RunCommand, program: string | undefined): Promis
 }
 
 /** With any release of etcd: the one that is installed can be later than the one that runs. */
-async function settingsRisk(): Promise<JoinedRisk | undefined> {
+async function settingsRisk(): Promise<Risk | undefined> {
   const found = await findConflict((await readIfPresent(FILES.settings))?.toString() ?? '').catch(
     asDiagnostic,
   );
@@ -60,31 +60,33 @@ async function settingsRisk(): Promise<JoinedRisk | undefined> {
 }
 
 /** Data and log are on one disk as a rule, so one message is enough. */
-async function diskRisk(run: RunCommand, standard: string): Promise<JoinedRisk | undefined> {
+async function diskRisk(run: RunCommand, standard: string): Promise<Risk | undefined> {
   const place = await findDataPlace(standard).catch(asDiagnostic);
   if (place instanceof DiagnosticError) return { message: place.message, remedy: place.remedy };
   const [data, wal] = await Promise.all([spaceRisk(run, place.data), spaceRisk(run, place.wal)]);
   return data ?? wal;
 }
 
-async function spaceRisk(run: RunCommand, directory: string): Promise<JoinedRisk | undefined> {
+async function spaceRisk(run: RunCommand, directory: string): Promise<Risk | undefined> {
   // %a leaves out the blocks that are kept for root, which the member is not.
   const outcome = await run('stat', ['--file-system', '--format=%a %S %c %d', directory], TIMEOUT_MS);
   const [blocks, blockBytes, inodes = 0, freeInodes = 0] = outputOf(outcome)?.split(' ').map(Number) ?? [];
-  if (blocks === undefined || blockBytes === undefined)
-    return {
+  if (blocks === undefined || blockBytes === undefined) {
+    const risk = {
       message: `cannot tell the free space of the member's ${directory}: ${whyFailed(outcome)}`,
       remedy: 'see to that directory and its disk',
-      // Only root and the member may enter its directories.
-      needsRoot: outcome.kind === 'exited' && process.getuid?.() !== 0,
     };
+    // Only root and the member may enter its directories.
+    return outcome.kind === 'exited' ? unlessNotRoot(risk) : risk;
+  }
   if (blocks * blockBytes < LEAST_FREE_MB * 1e6)
     return {
       message: `${directory} has less than ${LEAST_FREE_MB} MB of free space, and the member exits when there is none`,
       remedy: 'make room on that disk',
     };
-  // A file system without a fixed number of inodes, such as btrfs, reports 0 of 0.
-  if (inodes === 0 || freeInodes >= LEAST_FREE_INODES) return undefined;
+  // A file system without a fixed number of inodes, such as btrfs, reports 0 of 0. The kernel's CephFS reports -1 free ones
+  // (fs/ceph/super.c, ceph_statfs).
+  if (inodes === 0 || freeInodes < 0 || freeInodes >= LEAST_FREE_INODES) return undefined;
   return {
     message: `${directory} has fewer than ${LEAST_FREE_INODES} free inodes, and the member exits when there are none`,
     remedy: 'remove files from that disk, but none of the member',

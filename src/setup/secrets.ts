@@ -1,0 +1,144 @@
+/**
+ * Who may read the secrets of `join`. They belong to root, and beside root
+ * - the member's group reads member.pem, which has mode 0640 and no ACL,
+ * - a group or an ACL of the site may read client.pem, until the CA changes,
+ * - nobody reads the journal, or a backup of a key.
+ *
+ * `join` brings each file to that rule. `check` warns only of a reader who could not have the present key by that rule.
+ */
+import { lstatSync, type Stats } from 'node:fs';
+import { dirname } from 'node:path';
+import type { RunCommand } from '../base/command.ts';
+import { findRefused } from './access.ts';
+import { hasAcl } from './acl.ts';
+import { onPath, type Rights } from './files.ts';
+import type { Journal } from './journal.ts';
+import { FILES } from './layout.ts';
+import { findOtherWith, findUser, type MemberUser } from './member-user.ts';
+import { backupsBeside, backupsOf, readIfPresent, statIfPresent } from './plan.ts';
+import { isCredential } from './whole-files.ts';
+
+export const MEMBER_KEY_MODE = 0o640;
+
+export const IF_STOLEN = 'if others could have read a key, treat it as stolen';
+
+// The kernel's overflow number, which owns no file.
+const NOBODY = 65_534;
+
+/** The rights that client.pem has to get; undefined if it has them. */
+export function clientRightsFor({ uid, gid, mode }: Stats): Rights | undefined {
+  if (uid === 0 && (mode & 0o007) === 0) return undefined;
+  // A former owner is judged by the group and the ACL from now on, and must not gain by that.
+  const wasShutOut = uid !== 0 && (mode & 0o400) === 0;
+  return { uid: 0, gid, mode: 0o600 | (wasShutOut ? 0 : mode & 0o070) };
+}
+
+export interface KeyUser extends MemberUser {
+  /** The group of member.pem. */
+  readonly keyGid: number | undefined;
+}
+
+/** A member that runs is not restarted, so it needs the number of its start. Another group with that number must not gain the key. */
+async function findKeyGid({ gid, running }: MemberUser, run: RunCommand): Promise<number | undefined> {
+  if (running === undefined || running.gid === gid) return gid;
+  if ((await findOtherWith(run, 'group', running.gid)) === undefined) return running.gid;
+  const refused = await findRefused(run, { uid: NOBODY, gid: running.gid }, [['-r', FILES.member]]);
+  return refused === undefined ? running.gid : gid;
+}
+
+/**
+ * @param pid that of the member; 0 if none runs
+ * @throws {SetupError}
+ */
+export async function findKeyUser(run: RunCommand, pid: number): Promise<KeyUser> {
+  const user = await findUser(run, pid);
+  return { ...user, keyGid: await findKeyGid(user, run) };
+}
+
+/** A site can have moved a key behind a link after its renewal. */
+async function allBackupsOf(path: string): Promise<string[]> {
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  return [...new Set([...(await backupsOf(path)), ...(isLink ? backupsBeside(path) : [])])];
+}
+
+/**
+ * A key stays valid after its renewal. The backups from before the first `join` are the site's, unless they have such a key.
+ * @param journalOf only root can read the journal, so it is asked last
+ * @throws {SetupError}
+ */
+export async function findBackups(
+  path: string,
+  isWanted: (stats: Stats) => boolean,
+  journalOf: () => Promise<Journal>,
+): Promise<string[]> {
+  const found = [];
+  for (const backup of await onPath(dirname(path), () => allBackupsOf(path))) {
+    const stats = await statIfPresent(backup);
+    if (stats === undefined || !isWanted(stats)) continue;
+    const isKey = await readIfPresent(backup).then(
+      (content = Buffer.alloc(0)) => isCredential(content),
+      () => false,
+    );
+    if (isKey || !(await journalOf()).earlierBackups.includes(backup)) found.push(backup);
+  }
+  return found;
+}
+
+/** Whether anybody may read a file beside root, and this user and group. */
+const isExposed = (stats: Stats, { uid, gid }: Partial<MemberUser>): boolean =>
+  ![0, uid].includes(stats.uid) ||
+  (stats.mode & 0o004) !== 0 ||
+  (isGroupReading(stats) && ![0, gid].includes(stats.gid));
+
+const isGroupReading = ({ mode }: Stats): boolean => (mode & 0o040) !== 0;
+
+async function isMemberKeyExposed(
+  stats: Stats,
+  user: KeyUser | undefined,
+  run: RunCommand,
+): Promise<boolean> {
+  if (isExposed(stats, { uid: user?.uid, gid: stats.gid })) return true;
+  if (!isGroupReading(stats)) return false;
+  // A number that no group has lets nobody in.
+  const isForeign = user !== undefined && ![0, user.keyGid].includes(stats.gid);
+  return (
+    (isForeign && (await findOtherWith(run, 'group', stats.gid)) !== undefined) || hasAcl(run, FILES.member)
+  );
+}
+
+/** The group that the site has chosen for client.pem, or that the unit has given to member.pem. */
+const groupOf = (path: string, stats: Stats | undefined): Partial<MemberUser> =>
+  stats && isGroupReading(stats) && path !== FILES.journal ? { gid: stats.gid } : {};
+
+/**
+ * The secret, if others may read it.
+ * @param user undefined if the name services have not said
+ * @throws {SetupError}
+ */
+export async function findExposed(
+  path: string,
+  user: KeyUser | undefined,
+  run: RunCommand,
+): Promise<string[]> {
+  const stats = await statIfPresent(path);
+  if (stats === undefined) return [];
+  const isOpen =
+    path === FILES.member
+      ? await isMemberKeyExposed(stats, user, run)
+      : isExposed(stats, groupOf(path, stats));
+  return isOpen ? [path] : [];
+}
+
+/**
+ * The same for its backups. A stored one can be open to the same group as the key.
+ * @throws {SetupError}
+ */
+export async function findExposedBackups(
+  path: string,
+  user: KeyUser | undefined,
+  journalOf: () => Promise<Journal>,
+): Promise<string[]> {
+  const readers =
+    path === FILES.member && user !== undefined ? user : groupOf(path, await statIfPresent(path));
+  return findBackups(path, (backup) => isExposed(backup, readers), journalOf);
+}

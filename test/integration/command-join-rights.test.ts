@@ -1,0 +1,124 @@
+// Who may read the keys of `join`. test/systemd/rights.test.ts has the first cases on a booted node, and
+// command-join-law.test.ts draws rights at random.
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { shellWord } from '../../src/base/shell-word.ts';
+import { makeSite } from '../support/join-network.ts';
+import {
+  AS_MEMBER,
+  assertMended,
+  assertWarned,
+  dropPrivileges,
+  findings,
+  joined,
+  KEYS,
+  READ_AS_OTHER,
+  RENUMBER_GROUP,
+  RESTART,
+  ROLES,
+  standIn,
+} from '../support/joined-node.ts';
+import { lacks } from '../support/namespaces.ts';
+import { RELEASE_1_10_1, RELEASE_1_11 } from '../support/previous-release.ts';
+import { RIGHTS_CASES } from '../support/rights-cases.ts';
+
+const modes = (node, names) => node.run(`cd ${KEYS}; stat -c '%a %U:%G' ${names} | xargs`);
+
+describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, () => {
+  for (const [name, check] of Object.entries(RIGHTS_CASES))
+    test(name, async () => {
+      using node = await joined();
+      await check({
+        ...node,
+        async startOver() {
+          await node.stopMember();
+          await node.run(`rm -r /var/lib/ctdb-etcd $(dirname ${node.bundle})/*`);
+          await node.renew();
+        },
+        moveData: (to) =>
+          node.run(`cp -a /var/lib/ctdb-etcd/*/ ${to}; echo ETCD_DATA_DIR=${to} >${KEYS}/local.env
+          echo '[ $1 != start ] || set -- enable' >/run/hook`),
+      });
+    });
+
+  for (const release of [RELEASE_1_10_1, RELEASE_1_11])
+    test(`raise no warning after a renewal by ${release.version}`, { skip: release.lacking }, async () => {
+      using node = await joined(undefined, release);
+      await node.run(`cd ${KEYS}; chgrp users client.pem; chmod 640 client.pem`);
+      await node.renew();
+      await node.run(node.join.replace('ctdb_etcd_lock', shellWord(release.program)));
+      assert.equal(await modes(node, '{client,member}.pem.~1~').then((text) => text.split(' ')[2]), '640');
+      // That release takes the group from the new key, and leaves it to the backup.
+      if (release === RELEASE_1_10_1)
+        await node.run(`cd ${KEYS}; chgrp users client.pem; chmod 640 client.pem`);
+      assert.deepEqual(await findings(node), []);
+      await node.run(node.join);
+      assert.equal(await modes(node, 'client.pem *.pem.~1~'), '640 root:users 600 root:root 600 root:root\n');
+    });
+
+  test("come back in leave for the site's own keys, whose backups are closed meanwhile", async () => {
+    using site = await makeSite();
+    await site.init(...ROLES['with CTDB and a member']);
+    const node = await site.addLoneNode();
+    await node.run(`mkdir ${KEYS}; cd ${KEYS}; for name in client.pem client.pem.~1~ member.pem; do echo $name >$name; done
+      chown daemon:users *; chmod 644 *; setfacl -m u:65534:rw,g::- member.pem`);
+    const state = () => node.run(`cd ${KEYS}; getfacl *; cat *`);
+    const before = await state();
+    await node.run(node.join);
+    await site.init();
+    await node.run(node.join);
+    assert.equal(
+      await modes(node, 'client.pem{,.~1~,.~2~} member.pem.~1~'),
+      '600 root:root 644 daemon:users 600 root:root 600 root:root\n',
+    );
+    assert.deepEqual(await findings(node), []);
+    await node.run(
+      `ln -s nowhere ${KEYS}/client.pem.~9~; ctdb_etcd_lock leave --force; rm ${KEYS}/client.pem.~9~`,
+    );
+    assert.equal(await state(), before);
+  });
+
+  test('stay after a run that was killed between the backup and the rename', async () => {
+    using node = await joined();
+    await node.run(`cd ${KEYS}; ln member.pem member.pem.~1~; ${node.join}; ${AS_MEMBER} cat member.pem`);
+  });
+
+  test("are not widened to a group that has got the running member's number", async () => {
+    using node = await joined();
+    await dropPrivileges(node);
+    await node.run(`${RENUMBER_GROUP}; chmod 600 ${KEYS}/member.pem`);
+    assert.match(await node.run(`${node.join} 2>&1`), RESTART);
+    assert.equal(await node.run(READ_AS_OTHER), '');
+  });
+
+  test('go back to the number of the running member while no group has it', async () => {
+    using node = await joined();
+    await dropPrivileges(node);
+    const rights = await node.run(`stat -c %g ${KEYS}/member.pem`);
+    await node.run(`groupmod -g 2300 ctdb-etcd; chgrp ctdb-etcd ${KEYS}/member.pem`);
+    assert.match((await findings(node)).join('\n'), /member\.pem$/m);
+    assert.match(await node.run(node.join), RESTART);
+    assert.equal(await node.run(`stat -c %g ${KEYS}/member.pem`), rights);
+  });
+
+  test("of a directory follow the member's group to a new number, but do not lock the running member out", async () => {
+    using node = await joined();
+    await node.run(`chmod 700 ${KEYS}; ${node.join}; cp /run/ctdb-etcd.pid /run/saved`);
+    await dropPrivileges(node);
+    await node.run('groupmod -g 2300 ctdb-etcd');
+    await assertWarned(node, /cannot enter/);
+    const said = await node.run(`${node.join} 2>&1`);
+    assert.match(said, /setfacl/);
+    assert.doesNotMatch(said, RESTART);
+    await node.run('cp /run/saved /run/ctdb-etcd.pid');
+    await assertMended(node, /no access to \/etc\/ctdb-etcd, /);
+  });
+
+  test('are renewed although the lost user cannot be created', async () => {
+    using node = await joined();
+    await node.run('sed -i /^ctdb-etcd:/d /etc/passwd /etc/group');
+    await standIn(node, 'useradd', 'exit 1');
+    await node.renew();
+    assert.match(await node.run(`${node.join} 2>&1`), /update \S+member\.pem[^]*Warning: .*useradd/);
+  });
+});
