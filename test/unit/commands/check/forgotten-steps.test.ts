@@ -115,7 +115,7 @@ const ROWS = [
     'joined-at-risk',
     /no room; make/,
   ],
-  ['only root could tell of a risk', [risk({ message: 'no access', needsRoot: true })], ''],
+  ['only root could tell of a risk', [risk({ message: 'no access', isNote: true })], ''],
   ['the member is not enabled', [service({ fileState: 'disabled' })], 'joined-at-risk', /systemctl enable/],
   ['the member is enabled until the boot', [service({ fileState: 'enabled-runtime' })], 'joined-at-risk'],
   ['systemd does not say what it starts', [service({ fileState: undefined })], 'joined-at-risk', /not say/],
