@@ -1,12 +1,11 @@
 /** Whether the member gets to its files. A closed directory can be all that hides a secret of the site. */
 import type { Stats } from 'node:fs';
-import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { RunCommand } from '../base/command.ts';
 import { type Diagnostic, paste } from '../base/diagnostic.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { hasAcl } from './acl.ts';
-import { onPath } from './files.ts';
+import { resolved } from './files.ts';
 import { FILES, KEY_DIRECTORY, SERVICE } from './layout.ts';
 import { findOtherWith, type Ids, type MemberUser, NO_WINBIND } from './member-user.ts';
 import { failureOf } from './must-run.ts';
@@ -44,7 +43,6 @@ export async function findRefused(
 }
 
 const wayTo = (path: string): string[] => (path === '/' ? [] : [...wayTo(dirname(path)), path]);
-const resolved = (path: string): Promise<string> => onPath(path, () => realpath(path));
 
 /**
  * The first directory or file that keeps a member with these numbers from its files. The rights of member.pem itself are
@@ -75,14 +73,20 @@ export async function findClosed(
 }
 
 /**
- * Whether the directory of the keys can go to the member's group so that nobody else gains or loses access: it is no link,
- * has no ACL, and is open to no group of the site, nor to the old group of the running member.
+ * Whether the directory of the keys can go to the member's group without locking anybody out: it is no link, has no ACL,
+ * and is open neither to a group of the site, nor to the old group of the running member.
  * @throws {SetupError}
  */
-export async function isPlain(stats: Stats, { running }: MemberUser, run: RunCommand): Promise<boolean> {
+export async function isPlain(
+  { mode, gid }: Stats,
+  { running }: MemberUser,
+  run: RunCommand,
+): Promise<boolean> {
   if ((await resolved(KEY_DIRECTORY)) !== KEY_DIRECTORY || (await hasAcl(run, KEY_DIRECTORY))) return false;
-  if ((stats.mode & 0o010) === 0 || stats.gid === 0) return true;
-  return stats.gid !== running?.gid && (await findOtherWith(run, 'group', stats.gid)) === undefined;
+  if ((mode & 0o010) === 0 || gid === 0) return true;
+  // As `join` has left it, before the group got a new number. The lack of a name is no proof: winbindd is not asked.
+  const isFromJoin = (mode & 0o070) === 0o010 && gid !== (await statIfPresent(FILES.client))?.gid;
+  return isFromJoin && gid !== running?.gid && (await findOtherWith(run, 'group', gid)) === undefined;
 }
 
 /** For what `join` does not open. The command for a directory lets in the member, and nobody else. */
@@ -96,7 +100,7 @@ export function obstacleAt(path: string, stats: Stats): Omit<Diagnostic, 'id'> {
         paste(`namei -l ${word}; getfacl ${word}`),
       ],
     };
-  // A wider mask would revive the entries that it masks. If it lacks x, none of them has let anybody in, so they can go.
+  // setfacl would widen the mask, and so revive masked entries. With a mask that lacks x, no entry is in use, so all can go.
   const entries = (stats.mode & 0o010) === 0 ? '--set u::rwx,g::-,o::-,' : '-n -m ';
   return {
     message: `the member cannot enter ${path}`,

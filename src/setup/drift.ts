@@ -9,8 +9,8 @@ import { findRisks } from './member-risks.ts';
 import { hasOldNumbers } from './member-user.ts';
 import type { NodeFile } from './node-files.ts';
 import { findJournal } from './old-journal.ts';
-import { readIfPresent, statIfPresent } from './plan.ts';
-import { ifRestartIsSafe, RESTART } from './restart.ts';
+import { statIfPresent, textOf } from './plan.ts';
+import { findRestartObstacle, RESTART } from './restart.ts';
 import { doubt, repairable, type Risk } from './risk.ts';
 import { findExposed, findExposedBackups, findKeyUser, IF_STOLEN, type KeyUser } from './secrets.ts';
 import { findUserRisks } from './user-risks.ts';
@@ -27,7 +27,7 @@ export interface Member {
   readonly program: string | undefined;
   /** 0 if none runs. */
   readonly pid: number;
-  /** So it has just read its key. */
+  /** It has just answered a call, for which it has read its key. */
   readonly hasAnswered: boolean;
 }
 
@@ -37,8 +37,10 @@ export interface Drift {
   readonly risks: readonly Risk[];
   /** Of the member's user. */
   readonly userRisks: readonly Risk[];
-  /** What to say if the member needs a restart. Undefined without a member, and if a risk says that already. */
-  readonly restart?: { readonly hasOldNumbers: boolean; readonly advise: () => Promise<Advice> };
+  /** Its process has started before its user or group got a new number. */
+  readonly hasOldNumbers: boolean;
+  /** What to do instead of a restart of the member; undefined if it would come back. */
+  readonly findObstacle: () => Promise<Advice | undefined>;
 }
 
 // A comment changes nothing for the node, and neither does an `unset` of etcdctl.sh in the administrator's shell.
@@ -49,7 +51,7 @@ async function compareContents(files: readonly NodeFile[]): Promise<Pick<Drift, 
     // First, because `isMasked` would wait for a file system that hangs.
     if ((await statIfPresent(path)) === undefined) return content === undefined ? [] : 'lost';
     if (typeof content !== 'string' || (mayBeMasked && isMasked(path))) return [];
-    return essenceOf((await readIfPresent(path))?.toString() ?? '') === essenceOf(content) ? [] : 'outdated';
+    return essenceOf(await textOf(path)) === essenceOf(content) ? [] : 'outdated';
   };
   const states = await Promise.all(
     files.map((file) => stateOf(file).catch(doubt('whether the files of join are intact'))),
@@ -91,45 +93,58 @@ const distinct = (risks: readonly Risk[]): Risk[] => [
   ...new Map(risks.map((one) => [one.message, one])).values(),
 ];
 
-/** @param member undefined for a node without one */
+/** @param user that of the member, if there is one */
+export async function compareFiles(
+  files: readonly NodeFile[],
+  machine: Machine,
+  user?: KeyUser,
+): Promise<Pick<Drift, 'outdatedFiles' | 'risks'>> {
+  const [{ outdatedFiles, risks }, secrets] = await Promise.all([
+    compareContents(files),
+    compareSecrets(files, user, machine),
+  ]);
+  return { outdatedFiles, risks: distinct([...risks, ...secrets]) };
+}
+
+/** The same, and all that the member needs for its next start. */
 export async function findDrift(
   files: readonly NodeFile[],
-  member: Member | undefined,
+  member: Member,
   machine: Machine,
 ): Promise<Drift> {
   const { run } = machine;
-  const [contents, found, needs] = await Promise.all([
-    compareContents(files),
-    member &&
-      findKeyUser(run, member.pid).catch(doubt(`which numbers the user and the group ${SERVICE} have`)),
-    member ? findRisks(run, member.program, dataDirectoryOf(member.place)) : [],
+  const standard = dataDirectoryOf(member.place);
+  const [found, needs] = await Promise.all([
+    findKeyUser(run, member.pid).catch(asDiagnostic),
+    findRisks(run, member.program, standard),
   ]);
-  const [user, doubts] = Array.isArray(found) ? [undefined, found] : [found, []];
-  const [secrets, ofUser] = await Promise.all([
-    compareSecrets(files, user, machine),
-    member && user ? findUserRisks(user, member.hasAnswered, dataDirectoryOf(member.place), run) : doubts,
+  const user = found instanceof DiagnosticError ? undefined : found;
+  const [{ outdatedFiles, risks: ofFiles }, ofUser] = await Promise.all([
+    compareFiles(files, machine, user),
+    user === undefined
+      ? doubt(`which numbers the user and the group ${SERVICE} have`)(found)
+      : findUserRisks(user, member.hasAnswered, standard, run),
   ]);
-  const { outdatedFiles } = contents;
-  const risks = distinct([...contents.risks, ...secrets, ...needs]);
-  if (member === undefined) return { outdatedFiles, risks, userRisks: [] };
+  const risks = [...ofFiles, ...needs];
 
-  // What the plain restart ends is not in its way.
+  // A risk does not stand in the way of its own remedy, and one that any restart ends stands in the way of none.
   const faults = [...outdatedFiles, ...risks, ...ofUser.filter(({ restart }) => restart !== RESTART)];
-  const advise = (restart: Advice, about?: Risk): Promise<Advice> =>
-    ifRestartIsSafe(
-      restart,
-      faults.some((one) => one !== about),
+  const findObstacle = (own?: Risk): Promise<Advice | undefined> =>
+    findRestartObstacle(
+      faults.some((one) => one !== own),
       member.place.cluster,
       run,
     );
-  const userRisks = await Promise.all(
-    ofUser.map(async (risk) =>
-      risk.restart === undefined
-        ? risk
-        : { ...risk, remedy: [risk.remedy ?? [], await advise(risk.restart, risk)] },
-    ),
-  );
-  if (userRisks.some(({ restart }) => restart !== undefined)) return { outdatedFiles, risks, userRisks };
-  const restart = { hasOldNumbers: user !== undefined && hasOldNumbers(user), advise: () => advise(RESTART) };
-  return { outdatedFiles, risks, userRisks, restart };
+  const withRestart = async (risk: Risk): Promise<Risk> =>
+    risk.restart
+      ? { ...risk, remedy: [risk.remedy ?? [], (await findObstacle(risk)) ?? risk.restart] }
+      : risk;
+  const userRisks = await Promise.all(ofUser.map(withRestart));
+  return {
+    outdatedFiles,
+    risks,
+    userRisks,
+    hasOldNumbers: user !== undefined && hasOldNumbers(user),
+    findObstacle,
+  };
 }

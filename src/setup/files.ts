@@ -1,6 +1,6 @@
 /** How `init`, `join` and `leave` write files. Every failure is a `SetupError`. */
 import { constants, existsSync } from 'node:fs';
-import { chmod, mkdir, open, rename, rm } from 'node:fs/promises';
+import { chmod, mkdir, open, realpath, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { SetupError, systemReason } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
@@ -15,6 +15,9 @@ export async function onPath<T>(path: string, action: () => Promise<T>): Promise
     throw new SetupError('setup-file', message, 'fix that and repeat the command');
   }
 }
+
+/** Where the links of a path lead. */
+export const resolved = (path: string): Promise<string> => onPath(path, () => realpath(path));
 
 /** Makes a new, renamed or removed entry of a directory survive a power loss. */
 export async function syncDirectory(path: string): Promise<void> {

@@ -42,7 +42,7 @@ export interface Journal {
   nodes?: string;
   /** The backups that were there before the first `join`. They are the site's, whatever is in them. */
   readonly earlierBackups: readonly string[];
-  /** What a run that did not finish had to say, and the next one cannot find out any more. */
+  /** What a run has not got to say, and the next one cannot find out any more. */
   unfinished?: (Unsaid & { readonly inParts?: Unsaid }) | undefined;
 }
 

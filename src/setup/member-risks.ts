@@ -7,7 +7,7 @@ import { asDiagnostic, DiagnosticError, errorText } from '../base/errors.ts';
 import { outputOf } from '../ctdb/tool/run.ts';
 import { FILES } from './layout.ts';
 import { findDataPlace } from './member-data.ts';
-import { readIfPresent } from './plan.ts';
+import { textOf } from './plan.ts';
 import { type Risk, unlessNotRoot } from './risk.ts';
 import { findConflict } from './settings-conflict.ts';
 
@@ -52,9 +52,7 @@ async function programRisk(run: RunCommand, program: string | undefined): Promis
 
 /** With any release of etcd: the one that is installed can be later than the one that runs. */
 async function settingsRisk(): Promise<Risk | undefined> {
-  const found = await findConflict((await readIfPresent(FILES.settings))?.toString() ?? '').catch(
-    asDiagnostic,
-  );
+  const found = await findConflict(await textOf(FILES.settings)).catch(asDiagnostic);
   // `diskRisk` reports a local.env that cannot be read.
   return found?.id === 'join-settings' ? { message: found.message, remedy: found.remedy } : undefined;
 }

@@ -84,6 +84,9 @@ async function ifPresent<T>(path: string, ask: () => Promise<T>): Promise<T | un
 export const readIfPresent = (path: string): Promise<Buffer | undefined> =>
   ifPresent(path, async () => (await readFileInTime(path, LARGEST_FILE_BYTES)).bytes);
 
+/** Empty for a file that is not there. */
+export const textOf = async (path: string): Promise<string> => (await readIfPresent(path))?.toString() ?? '';
+
 /** @throws {SetupError} */
 export const statIfPresent = (path: string): Promise<Stats | undefined> =>
   ifPresent(path, () => statInTime(path));
@@ -134,7 +137,7 @@ export class Plan {
   readonly checks: (() => Promise<void>)[] = [];
   /** What is left for the administrator to do. */
   readonly next: Advice[] = [];
-  /** The member needs a restart. A check says whether it may have one. */
+  /** The member needs a restart, and has not been told so yet. */
   isRestartDue = false;
   /** The files that a step writes anew. */
   readonly written = new Set<string>();

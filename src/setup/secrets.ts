@@ -4,12 +4,12 @@
  * - a group or an ACL of the site may read client.pem, until the CA changes,
  * - nobody reads the journal, or a backup of a key.
  *
- * `join` brings each file to that rule. `check` warns only of a reader who could not have the present key by that rule.
+ * `join` brings each file to that rule. `check` warns where the rights show another reader.
  */
 import { lstatSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 import type { RunCommand } from '../base/command.ts';
-import { findRefused } from './access.ts';
+import { findRefused, isAllowedByMode } from './access.ts';
 import { hasAcl } from './acl.ts';
 import { onPath, type Rights } from './files.ts';
 import type { Journal } from './journal.ts';
@@ -28,7 +28,7 @@ const NOBODY = 65_534;
 /** The rights that client.pem has to get; undefined if it has them. */
 export function clientRightsFor({ uid, gid, mode }: Stats): Rights | undefined {
   if (uid === 0 && (mode & 0o007) === 0) return undefined;
-  // A former owner is judged by the group and the ACL from now on, and must not gain by that.
+  // An owner without the right to read could gain it as a member of the group, once root is the owner.
   const wasShutOut = uid !== 0 && (mode & 0o400) === 0;
   return { uid: 0, gid, mode: 0o600 | (wasShutOut ? 0 : mode & 0o070) };
 }
@@ -42,7 +42,11 @@ export interface KeyUser extends MemberUser {
 async function findKeyGid({ gid, running }: MemberUser, run: RunCommand): Promise<number | undefined> {
   if (running === undefined || running.gid === gid) return gid;
   if ((await findOtherWith(run, 'group', running.gid)) === undefined) return running.gid;
-  const refused = await findRefused(run, { uid: NOBODY, gid: running.gid }, [['-r', FILES.member]]);
+  const key = await statIfPresent(FILES.member);
+  if (key === undefined) return gid;
+  const other = { uid: NOBODY, gid: running.gid };
+  if (!(await hasAcl(run, FILES.member))) return isAllowedByMode(key, other) ? running.gid : gid;
+  const refused = await findRefused(run, other, [['-r', FILES.member]]);
   return refused === undefined ? running.gid : gid;
 }
 
@@ -130,7 +134,7 @@ export async function findExposed(
 }
 
 /**
- * The same for its backups. A stored one can be open to the same group as the key.
+ * The backups of a secret that others may read. The key's own group does not count, because stored backups can have it.
  * @throws {SetupError}
  */
 export async function findExposedBackups(

@@ -2,7 +2,7 @@
 import { asDiagnostic, DiagnosticError } from '../base/errors.ts';
 import { ctdbFile, type Environment } from '../ctdb/files/paths.ts';
 import { EDITED_FILES } from './ctdb-files.ts';
-import { ADDRESS_DROP_IN, FILES, HEADER, SYSTEMD_DIRECTORY } from './layout.ts';
+import { ADDRESS_DROP_IN, FILES, HEADER, STATE_DIRECTORY, SYSTEMD_DIRECTORY } from './layout.ts';
 import { readIfPresent, statIfPresent } from './plan.ts';
 import { linesSetting, valueIn } from './settings.ts';
 
@@ -15,8 +15,9 @@ async function stateOf(env: Environment): Promise<'prepared' | 'lost' | undefine
   const [hasScript, hasUnit, hasDropIn] = await Promise.all(
     [FILES.etcdctl, FILES.unit, `${SYSTEMD_DIRECTORY}/${ADDRESS_DROP_IN}`].map(isFromJoin),
   );
-  // `--prepare` writes the script before the unit, and touches nothing of CTDB.
-  if (hasScript !== true && hasUnit === true) return 'lost';
+  // `--prepare` writes the script before the unit, and touches nothing of CTDB. `leave` keeps an edited unit, but not its data.
+  if (hasScript !== true && hasUnit === true && (await statIfPresent(STATE_DIRECTORY)) !== undefined)
+    return 'lost';
   if (hasScript !== true && hasDropIn !== true) return undefined;
   const lines = linesSetting(await readIfPresent(ctdbFile(env, 'etcd')), 'cert', EDITED_FILES.etcd);
   if (lines.map(valueIn).includes(FILES.client)) return 'lost';

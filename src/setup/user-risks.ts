@@ -12,7 +12,7 @@ import { doubt, repairable, type Risk } from './risk.ts';
 import { IF_STOLEN, type KeyUser } from './secrets.ts';
 
 /**
- * @param hasAnswered so it has just read its key
+ * @param hasAnswered the member has just answered a call, for which it has read its key
  * @param standard the data directory, unless local.env moves it
  */
 export async function findUserRisks(

@@ -38,11 +38,13 @@ export function checkVersions({ path, minor }: EtcdProgram, versions: readonly V
   });
   if (misfit === undefined) return;
   const { host, etcdserver = '', etcdcluster = '' } = misfit;
-  const cluster = minorOf(etcdcluster) > 0 ? ` in a cluster of version 3.${minorOf(etcdcluster)}` : '';
+  const oldest = minorOf(etcdcluster);
+  const cluster = oldest > 0 ? ` in a cluster of version 3.${oldest}` : '';
+  const fitting = Math.min(minorOf(etcdserver), oldest > 0 ? oldest + 1 : Infinity);
   throw new SetupError(
     'join-version',
     `${path} is etcd 3.${minor}, which cannot join the member at ${host} with etcd ${etcdserver}${cluster}`,
-    `install etcd 3.${minorOf(etcdserver)} here, or name its binary with --etcd; upgrade all members afterwards, one minor release at a time`,
+    `install etcd 3.${fitting} here, or name its binary with --etcd; upgrade all members afterwards, one minor release at a time`,
   );
 }
 

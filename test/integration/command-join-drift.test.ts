@@ -214,6 +214,10 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     assert.equal(failed.status, 2);
     assert.doesNotMatch(failed.stdout, RESTART);
     await node.run('rm /run/hook');
+    await standIn(node, 'stat', '[ $1 != --file-system ] && exec /usr/bin/stat "$@"; echo 1 4096 0 0');
+    const withheld = await node.run(`${node.join} 2>&1; rm /run/bin/stat`);
+    assert.match(withheld, /free space.*\[joined-at-risk\]/);
+    assert.doesNotMatch(withheld, RESTART);
     assert.match(await node.run(node.join), RESTART);
     assert.doesNotMatch(await node.run(node.join), RESTART);
   });
@@ -399,6 +403,7 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
   test('is not told to run join after leave, or with keys that were put there by hand', async () => {
     using node = await joined();
     await node.run(`mkdir /run/own; cp ${KEYS}/*.pem /etc/ctdb/etcd /run/own; ln -sf /dev/null ${DROP_INS}/wait-for-address.conf
+      echo '# ours' >>${UNIT}
       ctdb_etcd_lock leave --force`);
     assert.doesNotMatch((await findings(node)).join(), /joined-/);
     await node.run(`mv /run/own/etcd /etc/ctdb; cp -a /run/own ${KEYS}`);

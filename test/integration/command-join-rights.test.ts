@@ -12,6 +12,7 @@ import {
   findings,
   joined,
   KEYS,
+  MOVE_DATA,
   READ_AS_OTHER,
   RENUMBER_GROUP,
   RESTART,
@@ -112,6 +113,37 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
     assert.doesNotMatch(said, RESTART);
     await node.run('cp /run/saved /run/ctdb-etcd.pid');
     await assertMended(node, /no access to \/etc\/ctdb-etcd, /);
+  });
+
+  test('stay with the running member if its old group cannot enter the directory', async () => {
+    using node = await joined();
+    await dropPrivileges(node);
+    await node.run(`chmod 700 ${KEYS}; setfacl -m u:ctdb-etcd:x ${KEYS}; ${RENUMBER_GROUP}; ${node.join}`);
+    await node.run(`setpriv --reuid=ctdb-etcd --regid=other --clear-groups cat ${KEYS}/member.pem`);
+  });
+
+  test('of a directory let the member only enter, and stay with a group that has no name here', async () => {
+    using node = await joined();
+    await node.run(`chmod 770 ${KEYS}; ${node.join}`);
+    assert.equal(await modes(node, '.'), '710 root:ctdb-etcd\n');
+    for (const choice of ['chmod 750 .', 'chmod 710 .; chgrp 10513 client.pem']) {
+      assert.match(await node.run(`cd ${KEYS}; chgrp 10513 .; ${choice}; ${node.join} 2>&1`), /setfacl/);
+      assert.equal(await node.run(`stat -c %g ${KEYS}`), '10513\n');
+    }
+  });
+
+  test('of ca.pem stay while an ACL lets the member read it', async () => {
+    using node = await joined();
+    await node.run(`chmod 600 ${KEYS}/ca.pem; setfacl -m u:ctdb-etcd:r ${KEYS}/ca.pem`);
+    assert.match(await node.run(node.join), /^Nothing to change/);
+  });
+
+  test('of moved data and of a moved log with two owners come back by one command', async () => {
+    using node = await joined();
+    await node.run(`${MOVE_DATA}; cd /var/lib; mv moved/member/wal wal; echo ETCD_WAL_DIR=/var/lib/wal >>${KEYS}/local.env
+      chown -R 4242 moved; touch wal/{0.tmp,note}`);
+    await node.run(/systemctl stop [^[\n]*/.exec(await node.run(`${node.join} 2>&1`))[0]);
+    assert.equal(await node.run('cd /var/lib; find moved wal ! -user ctdb-etcd'), 'wal/note\n');
   });
 
   test('are renewed although the lost user cannot be created', async () => {

@@ -109,12 +109,12 @@ export const RIGHTS_CASES = {
     await node.moveData('/var/lib/moved');
     await node.run(`cd /var/lib/moved; mkdir theirs; touch theirs/file /var/lib/outside
       ln -s /var/lib/outside link; ln -s /var/lib/outside member/link
-      chown -R 4242 . /var/lib/outside; chown -R 4343 theirs; install -o 4242 /dev/null note`);
+      chown -R 4242 . /var/lib/outside; chown -R 4343 theirs; install -o 4242 /dev/null note.wal`);
     assert.match(await warnings(node), /\/var\/lib\/moved belongs to another user/);
     await node.run(/systemctl stop [^[\n]*/.exec(await join(node))[0]);
     assert.equal(
       await node.run('cd /var/lib; find moved outside ! -user ctdb-etcd | sort | xargs'),
-      'moved/link moved/note moved/theirs moved/theirs/file outside\n',
+      'moved/link moved/note.wal moved/theirs moved/theirs/file outside\n',
     );
     await node.untilServing();
     await assertSafe(node);

@@ -173,6 +173,10 @@ describe('a cluster that drifts', { skip: PREVIOUS.lacking }, () => {
       systemctl daemon-reload; systemctl start ctdb-etcd`);
     await untilWell();
     await fs2.run('sed -i s/^ctdb-etcd:/another:/ /etc/passwd /etc/group');
+    // The directory of the keys is open only to the group, which gets a new number too.
+    const closed = await site.runOn(fs2, JOIN);
+    assert.doesNotMatch(closed, /systemctl (stop|restart)/);
+    await fs2.run(`apt-get install -y --no-install-recommends acl; ${/setfacl [^[\n]*/.exec(closed)[0]}`);
     const said = await site.runOn(fs2, JOIN);
     assert.match(said, /\/srv\/etcd.*\[joined-at-risk\]/);
     assert.doesNotMatch(said, /systemctl restart/);

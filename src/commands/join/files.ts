@@ -13,7 +13,7 @@ import { isMasked, planWholeFile } from '../../setup/whole-files.ts';
 
 type Write = NonNullable<FileOptions['write']>;
 
-/** An earlier step may have created the group. If that has failed, the unit gives it the key once it exists. */
+/** An earlier step may have created the group. Without one the key is root's, and the unit hands it over at a start. */
 export const memberKeyWriter =
   ({ keyGid }: KeyUser, run: RunCommand): Write =>
   async (path, content) => {
@@ -22,7 +22,7 @@ export const memberKeyWriter =
     return writeAtomically(path, content, { create, mode: MEMBER_KEY_MODE, owner: { uid: 0, gid } });
   };
 
-/** The name of the issuer does not tell: the CAs of all clusters have the same. */
+/** The issuer's name does not tell, because all CAs from `init` have the same. A certificate alone is public, and its rights mean nothing. */
 function isKeyFrom(ca: string, pem: Buffer | string = ''): boolean {
   try {
     const certificate = new X509Certificate(pem);
@@ -54,7 +54,7 @@ export const clientKeyWriter =
   };
 
 /**
- * @param writeKey for the one that is secret
+ * @param writeKey writes the private key among them
  * @returns the paths whose content changes
  */
 export async function planFiles(

@@ -28,6 +28,8 @@ import { type MemberUser, NO_WINBIND } from '../../setup/member-user.ts';
 import { mustRun, unhurried } from '../../setup/must-run.ts';
 import { commonFilesOf, memberFilesOf } from '../../setup/node-files.ts';
 import type { Plan } from '../../setup/plan.ts';
+import { RESTART } from '../../setup/restart.ts';
+import type { Risk } from '../../setup/risk.ts';
 import { findKeyUser } from '../../setup/secrets.ts';
 import { findConflict } from '../../setup/settings-conflict.ts';
 import { readUnit } from '../../setup/systemd.ts';
@@ -149,12 +151,18 @@ async function reportMember(
 ): Promise<void> {
   const files = [...commonFilesOf(place.cluster), ...memberFilesOf(place, program)];
   const member = { place, program: program.path, pid, hasAnswered: false };
-  const { userRisks, restart } = await findDrift(files, member, { run: unhurried(run), env });
-  for (const { message, remedy, isRepairable } of userRisks)
-    if (isRepairable !== true) plan.warnings.push({ id: 'joined-at-risk', message, remedy });
+  const drift = await findDrift(files, member, { run: unhurried(run), env });
+  const warnOf = (risks: readonly Risk[]): void => {
+    for (const { message, remedy, isRepairable } of risks)
+      if (isRepairable !== true) plan.warnings.push({ id: 'joined-at-risk', message, remedy });
+  };
+  warnOf(drift.userRisks);
   // The next new user or group can get an old number.
-  if (restart !== undefined && (plan.isRestartDue || restart.hasOldNumbers))
-    plan.next.push(await restart.advise());
+  if (!plan.isRestartDue && !drift.hasOldNumbers) return;
+  const obstacle = await drift.findObstacle();
+  if (obstacle === undefined) plan.isRestartDue = false;
+  else warnOf(drift.risks);
+  if (!drift.userRisks.some(({ restart }) => restart)) plan.next.push(obstacle ?? RESTART);
 }
 
 /**

@@ -3,12 +3,12 @@
  * could not read before, except ca.pem. The steps come after the renewal, and one that fails is a warning.
  */
 import type { Stats } from 'node:fs';
-import { readFile, realpath } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import type { RunCommand } from '../../base/command.ts';
 import { asDiagnostic } from '../../base/errors.ts';
-import { isAllowedByMode, isPlain } from '../../setup/access.ts';
+import { findRefused, isAllowedByMode, isPlain } from '../../setup/access.ts';
 import { hasAcl } from '../../setup/acl.ts';
-import { onPath, setRights } from '../../setup/files.ts';
+import { onPath, resolved, setRights } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { FILES, KEY_DIRECTORY, SERVICE } from '../../setup/layout.ts';
 import { NO_WINBIND } from '../../setup/member-user.ts';
@@ -23,7 +23,6 @@ interface Repairing {
   readonly run: RunCommand;
 }
 
-const resolved = (path: string): Promise<string> => onPath(path, () => realpath(path));
 const isLoose = ({ uid, mode }: Stats): boolean => uid !== 0 || (mode & 0o077) !== 0;
 
 /** @param user undefined for a node without a member */
@@ -104,6 +103,10 @@ async function planBackups({ plan, journal }: Repairing, path: string): Promise<
 async function planCa({ plan, run }: Repairing, user: KeyUser): Promise<void> {
   const stats = await statIfPresent(FILES.ca);
   if (stats === undefined || isAllowedByMode(stats, user)) return;
+  const { uid, gid } = user;
+  // An ACL can let the member in.
+  if (uid !== undefined && gid !== undefined && !(await findRefused(run, { uid, gid }, [['-r', FILES.ca]])))
+    return;
   plan.addRepair(`let all users read ${FILES.ca}`, () => mustRun(run, 'chmod', 'a+r', FILES.ca));
 }
 
@@ -112,6 +115,8 @@ async function planDirectory({ plan, run }: Repairing, user: KeyUser): Promise<v
   const stats = await statIfPresent(KEY_DIRECTORY);
   if (stats === undefined || isAllowedByMode(stats, user) || !(await isPlain(stats, user, run))) return;
   plan.addRepair(`let the member's group enter ${KEY_DIRECTORY}`, async () => {
+    // With the right to write, the member could replace files that root runs.
+    await mustRun(run, 'chmod', 'g-rw', KEY_DIRECTORY);
     await mustRun(run, 'env', NO_WINBIND, 'chgrp', SERVICE, KEY_DIRECTORY);
     await mustRun(run, 'chmod', 'ug+x', KEY_DIRECTORY);
   });

@@ -6,14 +6,12 @@ import { CLIENT_PORT } from '../../bundle/cluster.ts';
 import { onPath, syncDirectory } from '../../setup/files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { asidePrefixOf, findDataPlace, partsOf, readSetting } from '../../setup/member-data.ts';
-import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import { type Plan, textOf } from '../../setup/plan.ts';
 import { listMembers, ownerOf } from '../../setup/reach.ts';
 import { readUnit } from '../../setup/systemd.ts';
 import type { CommandContext } from '../context.ts';
 
 const USERS = '/etc/passwd';
-
-const textOf = async (path: string): Promise<string> => (await readIfPresent(path))?.toString() ?? '';
 
 export async function planMember(plan: Plan, { run, clock }: CommandContext): Promise<void> {
   const unit = await readUnit(run, SERVICE);

@@ -68,7 +68,7 @@ export function vnnMapOf(data: Buffer): Pick<DaemonState, 'generation' | 'isReco
 // The previous release knows `inactive` only by this name.
 const INACTIVE = 'stopped';
 
-// It refuses a handover without these fields, and ignores one whose `off` is empty. No node has this number.
+// The previous release refuses a handover without these fields, and ignores one whose `off` is empty. No node has this number.
 const HANDOVER_FIELDS = { off: [-1], timeoutMs: 0 };
 
 export function textOfNote(note: Note): string {

@@ -21,3 +21,8 @@ for (const [minor, etcdserver, etcdcluster, fits] of [
     if (fits) check();
     else assert.throws(check, { id: 'join-version' });
   });
+
+test('the remedy names a release that fits the oldest member too', () => {
+  const versions = [{ host: 'a', etcdserver: '3.6.6', etcdcluster: '3.4.0' }];
+  assert.throws(() => checkVersions({ path: '/usr/bin/etcd', minor: 6 }, versions), { remedy: /etcd 3\.5 / });
+});
