@@ -92,7 +92,7 @@ describe(`a cluster of release ${PREVIOUS.version}`, { skip: PREVIOUS.lacking },
       node.receive(etcdProgram('3.5-trixie', 'etcd'));
       await node.run('install etcd /usr/local/bin');
       await underDash(node, pageBlock('sh upgrade-etcd').replace('fs1', `cluster-keys/${node.name}`));
-      await node.until(pageBlock('sh endpoint'));
+      await node.until(`export ETCDCTL_API=2\n${pageBlock('sh endpoint')}`);
       assert.equal(await countNewer(node), index + 1);
     }
     assert.deepEqual(await site.state(), old);
