@@ -2,7 +2,7 @@
 // The programs are told apart by their content, because this one has the version of the previous release until it is released.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { FENCED, GIVEN_UP } from '../ctdb/support/log.ts';
@@ -11,6 +11,7 @@ import { pageBlock } from '../support/page-blocks.ts';
 import { PREVIOUS } from '../support/previous-release.ts';
 import { runChecked, temporaryDirectory } from '../support/processes.ts';
 import { firstLoggedAtMs } from './machine.ts';
+import { previousDeb } from './previous-deb.ts';
 import {
   memberRestartMs,
   PUBLIC_ADDRESS,
@@ -30,18 +31,6 @@ const UNITS = 'cd /etc/systemd/system; grep -r --exclude "*~" . ctdb* | sort';
 const PACKAGE_AND_CTDB = 'sha256sum /usr/libexec/ctdb/ctdb_etcd_lock; systemctl show -p MainPID ctdb';
 
 const newDeb = () => process.env.DEB ?? built(DEB);
-
-/** It is made once, by the release's own script. */
-async function previousDeb() {
-  await PREVIOUS.build();
-  // The script writes the checksums last.
-  if (!existsSync(join(PREVIOUS.tree, 'dist/SHA256SUMS')))
-    await runChecked(process.execPath, ['packaging/package.mjs', '--no-build', '--deb'], {
-      cwd: PREVIOUS.tree,
-      limitMs: 600_000,
-    });
-  return join(PREVIOUS.tree, `dist/ctdb-etcd-lock_${PREVIOUS.version}-1_amd64.deb`);
-}
 
 async function checksumOfProgramIn(deb) {
   const directory = await temporaryDirectory('package');
