@@ -7,7 +7,7 @@ import { shellWord } from '../base/shell-word.ts';
 import { hasAcl } from './acl.ts';
 import { resolved } from './files.ts';
 import { FILES, KEY_DIRECTORY, SERVICE } from './layout.ts';
-import { findOtherWith, type Ids, type MemberUser, NO_WINBIND } from './member-user.ts';
+import { findOtherWith, type Ids, isGroupShared, type MemberUser, NO_WINBIND } from './member-user.ts';
 import { failureOf } from './must-run.ts';
 import { statIfPresent } from './plan.ts';
 
@@ -73,8 +73,8 @@ export async function findClosed(
 }
 
 /**
- * Whether the directory of the keys can go to the member's group without locking anybody out: it is no link, has no ACL,
- * and is open neither to a group of the site, nor to the old group of the running member.
+ * Whether the directory of the keys can go to the member's group without letting anybody else in, or locking
+ * anybody out: it is no link, has no ACL, and is open neither to a group of the site, nor to the running member's old group.
  * @throws {SetupError}
  */
 export async function isPlain(
@@ -83,6 +83,7 @@ export async function isPlain(
   run: RunCommand,
 ): Promise<boolean> {
   if ((await resolved(KEY_DIRECTORY)) !== KEY_DIRECTORY || (await hasAcl(run, KEY_DIRECTORY))) return false;
+  if (await isGroupShared(run)) return false;
   if ((mode & 0o010) === 0 || gid === 0) return true;
   // As `join` has left it, before the group got a new number. The lack of a name is no proof: winbindd is not asked.
   const isFromJoin = (mode & 0o070) === 0o010 && gid !== (await statIfPresent(FILES.client))?.gid;

@@ -57,6 +57,15 @@ export async function findOtherWith(
 }
 
 /**
+ * Whether a site has added users to the member's group.
+ * @throws {SetupError}
+ */
+export const isGroupShared = async (run: RunCommand): Promise<boolean> =>
+  ((await findEntry(run, 'group'))?.[3]?.trim().split(',') ?? []).some(
+    (name) => !['', SERVICE].includes(name),
+  );
+
+/**
  * @param pid that of the member; 0 if none runs
  * @throws {SetupError}
  */

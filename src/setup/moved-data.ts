@@ -2,10 +2,11 @@
  * Data that local.env has moved keeps its owner when the member's user gets a new number: at a start, the unit hands over
  * only its own directory. The running member needs its data as it is, so `join` cannot do that either.
  */
+import { lstatSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
 import { type Advice, paste } from '../base/diagnostic.ts';
 import { shellWord } from '../base/shell-word.ts';
-import { resolved } from './files.ts';
+import { onPath, resolved } from './files.ts';
 import { SERVICE, STATE_DIRECTORY } from './layout.ts';
 import { type DataPlace, partsOf } from './member-data.ts';
 import { failureOf } from './must-run.ts';
@@ -20,45 +21,69 @@ export interface ForeignData {
 
 const isMoved = (path: string): boolean => !`${path}/`.startsWith(`${STATE_DIRECTORY}/`);
 
+/** What etcd has made itself is `member` in the data directory, and the files of the log. The others are the site's. */
+interface Foreign {
+  readonly directory: string;
+  readonly isData: boolean;
+  readonly owner: string;
+}
+
+async function findForeign(place: DataPlace, uid: number, run: RunCommand): Promise<Foreign[]> {
+  const [, wal] = partsOf(place);
+  const moved = [place.data, ...(wal === undefined ? [] : [wal])].filter(isMoved);
+  if (moved.length === 0) return [];
+  // A program looks, because that disk can hang.
+  const test = `-mindepth 1 -maxdepth 1 ( -name member -o -name *.wal ) ! -uid ${uid} -printf %U:%f/%H\\n`;
+  const outcome = await run('find', ['-L', ...moved, ...test.split(' ')], TIMEOUT_MS);
+  if (outcome.kind !== 'exited' || outcome.code !== 0) throw failureOf(['find', ...moved], outcome);
+  const found = [...outcome.stdout.matchAll(/^(\d+):([^/]*)\/(.*)/gm)];
+  return moved.flatMap((directory) => {
+    const isData = directory === place.data;
+    const owner = found.find(([, , name, path]) => path === directory && (name === 'member') === isData)?.[1];
+    return owner === undefined ? [] : { directory, isData, owner };
+  });
+}
+
+/** etcd writes into the directory too, so that goes along if the member has it as its owner, or by its group. */
+async function commandsFor(
+  { directory, isData, owner }: Foreign,
+  oldGid: number | undefined,
+): Promise<string[]> {
+  const word = shellWord(await resolved(directory));
+  return [
+    `chown -h --from=${owner} ${SERVICE}: ${word}`,
+    ...(oldGid === undefined ? [] : [`chown -h --from=:${oldGid} :${SERVICE} ${word}`]),
+    isData
+      ? `chown -hR ${SERVICE}: ${word}/member`
+      : `find ${word} -maxdepth 1 '(' -name '*.wal' -o -name '*.tmp' ')' -exec chown -h ${SERVICE}: {} +`,
+  ];
+}
+
 /**
  * @param uid that of the member's next start
+ * @param oldGid that of the running member
  * @throws {SetupError}
  */
 export async function findForeignData(
   place: DataPlace,
   uid: number,
+  oldGid: number | undefined,
   run: RunCommand,
 ): Promise<ForeignData | undefined> {
-  const [, wal] = partsOf(place);
-  const moved = [place.data, ...(wal === undefined ? [] : [wal])].filter(isMoved);
-  if (moved.length === 0) return undefined;
-  // What etcd has made itself. A program looks, because that disk can hang.
-  const test = `-mindepth 1 -maxdepth 1 ( -name member -o -name *.wal ) ! -uid ${uid} -printf %U:%f/%H\\n`;
-  const outcome = await run('find', ['-H', ...moved, ...test.split(' ')], TIMEOUT_MS);
-  if (outcome.kind !== 'exited' || outcome.code !== 0) throw failureOf(['find', ...moved], outcome);
-  const found = [...outcome.stdout.matchAll(/^(\d+):([^/]*)\/(.*)/gm)];
-
-  // etcd writes into each directory, but the other files there are the site's. Only the paths of local.env may be links.
-  const [foreign, commands]: [string[], string[]] = [[], []];
-  for (const directory of moved) {
-    const isData = directory === place.data;
-    const owner = found.find(([, , name, path]) => path === directory && (name === 'member') === isData)?.[1];
-    if (owner === undefined) continue;
-    const [chown, word] = [`chown -h --from=${owner} ${SERVICE}:`, shellWord(await resolved(directory))];
-    foreign.push(directory);
-    commands.push(
-      `${chown} ${word}`,
-      isData
-        ? `find ${word}/member -exec ${chown} {} +`
-        : `find ${word} -maxdepth 1 '(' -name '*.wal' -o -name '*.tmp' ')' -exec ${chown} {} +`,
-    );
-  }
+  const foreign = await findForeign(place, uid, run);
   if (foreign.length === 0) return undefined;
-  return {
-    message: `the data in ${foreign.join(' and ')} belongs to another user than ${SERVICE}, so the member cannot start again`,
-    remedy: [
-      'unless etcd needs this member for its quorum at the moment, run',
-      paste([`systemctl stop ${SERVICE}`, ...commands, `systemctl start ${SERVICE}`].join(' && ')),
-    ],
-  };
+  const message = `the data in ${foreign.map(({ directory }) => directory).join(' and ')} belongs to another user than ${SERVICE}, so the member cannot start again`;
+  const condition = 'unless etcd needs this member for its quorum at the moment,';
+  // The old owner can have made such a link. A command that left it out would stop the member for good.
+  const parts = ['member', 'member/wal', 'member/snap'].map((part) => `${place.data}/${part}`);
+  const isLink = (path: string): boolean =>
+    lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  const link = await onPath(place.data, () => Promise.resolve(parts.find(isLink)));
+  if (link !== undefined) {
+    const remedy = `${condition} stop it, give its data to ${SERVICE}, also behind the link ${link} if you have made that, and start it`;
+    return { message, remedy };
+  }
+  const commands = (await Promise.all(foreign.map((one) => commandsFor(one, oldGid)))).flat();
+  const command = [`systemctl stop ${SERVICE}`, ...commands, `systemctl start ${SERVICE}`].join(' && ');
+  return { message, remedy: [`${condition} run`, paste(command)] };
 }

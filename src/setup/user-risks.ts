@@ -61,7 +61,7 @@ async function accessRisks(user: KeyUser, next: Ids, hasAnswered: boolean, run: 
 async function dataRisks({ uid, running }: MemberUser, standard: string, run: RunCommand): Promise<Risk[]> {
   if (uid === undefined) return [];
   try {
-    const data = await findForeignData(await findDataPlace(standard), uid, run);
+    const data = await findForeignData(await findDataPlace(standard), uid, running?.gid, run);
     if (data === undefined) return [];
     return [running === undefined ? data : { message: data.message, restart: data.remedy }];
   } catch (error) {

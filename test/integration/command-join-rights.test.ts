@@ -6,6 +6,7 @@ import { shellWord } from '../../src/base/shell-word.ts';
 import { makeSite } from '../support/join-network.ts';
 import {
   AS_MEMBER,
+  AS_NOBODY,
   assertMended,
   assertWarned,
   dropPrivileges,
@@ -144,6 +145,42 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
       chown -R 4242 moved; touch wal/{0.tmp,note}`);
     await node.run(/systemctl stop [^[\n]*/.exec(await node.run(`${node.join} 2>&1`))[0]);
     assert.equal(await node.run('cd /var/lib; find moved wal ! -user ctdb-etcd'), 'wal/note\n');
+  });
+
+  test("of moved data come back with a directory of the member's group, and with files of root among it", async () => {
+    using node = await joined();
+    await dropPrivileges(node);
+    await node.run(`${MOVE_DATA}; cd /var/lib/moved; chown -R ctdb-etcd: .; chown root . member/snap/db; chmod 770 .
+      sed -i s/^ctdb-etcd:/other:/ /etc/passwd /etc/group; echo '[ $1 != stop ] || exit 0' >/run/hook`);
+    await node.run(/systemctl stop [^[\n]*/.exec(await node.run(`${node.join} 2>&1`))[0]);
+    await node.run(`cd /var/lib/moved; ${AS_MEMBER} touch new member/snap/db`);
+  });
+
+  test('of moved data behind a link are left to the site, without a command that stops the member', async () => {
+    using node = await joined();
+    await node.run(`${MOVE_DATA}; cd /var/lib; mv moved/member behind; ln -s ../behind moved/member`);
+    const said = await node.run(`${node.join} 2>&1`);
+    assert.match(said, /link \/var\/lib\/moved\/member /);
+    assert.doesNotMatch(said, RESTART);
+    await node.run('chown -R ctdb-etcd: /var/lib/behind');
+    assert.deepEqual(await findings(node), []);
+  });
+
+  test("of a directory go neither to the users in the member's group, nor to the group after leave", async () => {
+    using node = await joined();
+    await node.run(`touch ${KEYS}/local.env; chmod 700 ${KEYS}; usermod -aG ctdb-etcd daemon`);
+    assert.match(await node.run(`${node.join} 2>&1`), /setfacl/);
+    assert.equal(await modes(node, '.'), '700 root:root\n');
+    await node.run(`gpasswd -d daemon ctdb-etcd; ${node.join}; ctdb_etcd_lock leave --force`);
+    assert.equal(await modes(node, '.'), '710 root:root\n');
+  });
+
+  test('of a new client.pem have no masked entries of a default ACL, which a later group would revive', async () => {
+    using node = await joined(ROLES['without a member']);
+    await node.run(
+      `cd ${KEYS}; setfacl -d -m u:65534:r .; rm client.pem; ${node.join}; chmod 640 client.pem`,
+    );
+    assert.equal(await node.run(`cd ${KEYS}; ${AS_NOBODY} find ca.pem client.pem -readable`), 'ca.pem\n');
   });
 
   test('are renewed although the lost user cannot be created', async () => {

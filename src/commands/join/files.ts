@@ -46,8 +46,10 @@ export async function narrowClientKey(path: string): Promise<void> {
 export const clientKeyWriter =
   ({ ca }: Bundle, old: Buffer | undefined, run: RunCommand): Write =>
   async (path, content) => {
-    if (!isKeyFrom(ca, old))
-      return writeAtomically(path, content, { mode: 0o600, owner: { uid: 0, gid: 0 } });
+    if (!isKeyFrom(ca, old)) {
+      const create = (temporary: string): Promise<void> => createWithoutAcl(run, temporary);
+      return writeAtomically(path, content, { create, mode: 0o600, owner: { uid: 0, gid: 0 } });
+    }
     // Not afterwards: a descriptor that was opened meanwhile would stay open.
     await narrowClientKey(path);
     return writeAtomically(path, content, { create: (temporary) => createLike(run, path, temporary) });

@@ -4,9 +4,9 @@ import { chown, readFile, realpath, rename } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { CLIENT_PORT } from '../../bundle/cluster.ts';
 import { onPath, syncDirectory } from '../../setup/files.ts';
-import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { FILES, KEY_DIRECTORY, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { asidePrefixOf, findDataPlace, partsOf, readSetting } from '../../setup/member-data.ts';
-import { type Plan, textOf } from '../../setup/plan.ts';
+import { type Plan, statIfPresent, textOf } from '../../setup/plan.ts';
 import { listMembers, ownerOf } from '../../setup/reach.ts';
 import { readUnit } from '../../setup/systemd.ts';
 import type { CommandContext } from '../context.ts';
@@ -40,8 +40,15 @@ export async function planMember(plan: Plan, { run, clock }: CommandContext): Pr
   if (isMoved) return;
   // userdel knows only this file, and a user with another home is not the one that `join` made.
   const users = await onPath(USERS, () => readFile(USERS, 'latin1'));
-  const entry = users.split('\n').find((line) => line.startsWith(`${SERVICE}:`));
-  if (entry?.split(':')[5] === STATE_DIRECTORY) plan.addCommand('userdel', SERVICE);
+  const [, , , gid, , home] =
+    users
+      .split('\n')
+      .find((line) => line.startsWith(`${SERVICE}:`))
+      ?.split(':') ?? [];
+  if (home !== STATE_DIRECTORY) return;
+  // The directory stays if it has files of the site, and the next group may get the member's number.
+  if ((await statIfPresent(KEY_DIRECTORY))?.gid === Number(gid)) plan.addCommand('chgrp', '0', KEY_DIRECTORY);
+  plan.addCommand('userdel', SERVICE);
 }
 
 /** A mount point cannot be renamed, and one further down would bring the data back with the next boot. */
