@@ -3,7 +3,7 @@ import type { RunCommand } from '../base/command.ts';
 import type { Advice } from '../base/diagnostic.ts';
 import { asDiagnostic, DiagnosticError } from '../base/errors.ts';
 import type { Environment } from '../ctdb/files/paths.ts';
-import { SERVICE } from './layout.ts';
+import { FILES, SERVICE } from './layout.ts';
 import { dataDirectoryOf, type Place } from './member-files.ts';
 import { findRisks } from './member-risks.ts';
 import { hasOldNumbers } from './member-user.ts';
@@ -77,7 +77,8 @@ async function compareSecrets(
   const exposedOf = async ({ path }: NodeFile): Promise<string[]> => {
     // `compareContents` has the doubt about a file that cannot be reached.
     if ((await statIfPresent(path).catch(asDiagnostic)) instanceof DiagnosticError) return [];
-    const searches = [findExposed(path, user, run), findExposedBackups(path, user, () => findJournal(env))];
+    const searches = [findExposed(path, user, run)];
+    if (path !== FILES.journal) searches.push(findExposedBackups(path, user, () => findJournal(env)));
     const noting = (error: unknown): string[] => {
       doubts.push(...doubt('who may read the secrets')(error));
       return [];
@@ -127,7 +128,7 @@ export async function findDrift(
   ]);
   const risks = [...ofFiles, ...needs];
 
-  // A risk does not stand in the way of its own remedy, and one that any restart ends stands in the way of none.
+  // Two kinds of risk do not count against a restart: the one that it is advised for, and those that every restart ends.
   const faults = [...outdatedFiles, ...risks, ...ofUser.filter(({ restart }) => restart !== RESTART)];
   const findObstacle = (own?: Risk): Promise<Advice | undefined> =>
     findRestartObstacle(

@@ -26,6 +26,7 @@ interface Foreign {
   readonly directory: string;
   readonly isData: boolean;
   readonly owner: string;
+  readonly group: string;
 }
 
 async function findForeign(place: DataPlace, uid: number, run: RunCommand): Promise<Foreign[]> {
@@ -33,26 +34,24 @@ async function findForeign(place: DataPlace, uid: number, run: RunCommand): Prom
   const moved = [place.data, ...(wal === undefined ? [] : [wal])].filter(isMoved);
   if (moved.length === 0) return [];
   // A program looks, because that disk can hang.
-  const test = `-mindepth 1 -maxdepth 1 ( -name member -o -name *.wal ) ! -uid ${uid} -printf %U:%f/%H\\n`;
-  const outcome = await run('find', ['-L', ...moved, ...test.split(' ')], TIMEOUT_MS);
+  const test = `-mindepth 1 -maxdepth 1 ( -name member -o -name *.wal ) ! -uid ${uid} -printf %U:%G:%f/%H\\n`;
+  const outcome = await run('find', ['-H', ...moved, ...test.split(' ')], TIMEOUT_MS);
   if (outcome.kind !== 'exited' || outcome.code !== 0) throw failureOf(['find', ...moved], outcome);
-  const found = [...outcome.stdout.matchAll(/^(\d+):([^/]*)\/(.*)/gm)];
+  const found = [...outcome.stdout.matchAll(/^(\d+):(\d+):([^/]*)\/(.*)/gm)];
   return moved.flatMap((directory) => {
     const isData = directory === place.data;
-    const owner = found.find(([, , name, path]) => path === directory && (name === 'member') === isData)?.[1];
-    return owner === undefined ? [] : { directory, isData, owner };
+    const [, owner, group = '0'] =
+      found.find(([, , , name, path]) => path === directory && (name === 'member') === isData) ?? [];
+    return owner === undefined ? [] : { directory, isData, owner, group };
   });
 }
 
 /** etcd writes into the directory too, so that goes along if the member has it as its owner, or by its group. */
-async function commandsFor(
-  { directory, isData, owner }: Foreign,
-  oldGid: number | undefined,
-): Promise<string[]> {
+async function commandsFor({ directory, isData, owner, group }: Foreign): Promise<string[]> {
   const word = shellWord(await resolved(directory));
   return [
     `chown -h --from=${owner} ${SERVICE}: ${word}`,
-    ...(oldGid === undefined ? [] : [`chown -h --from=:${oldGid} :${SERVICE} ${word}`]),
+    ...(group === '0' ? [] : [`chown -h --from=:${group} :${SERVICE} ${word}`]),
     isData
       ? `chown -hR ${SERVICE}: ${word}/member`
       : `find ${word} -maxdepth 1 '(' -name '*.wal' -o -name '*.tmp' ')' -exec chown -h ${SERVICE}: {} +`,
@@ -61,13 +60,11 @@ async function commandsFor(
 
 /**
  * @param uid that of the member's next start
- * @param oldGid that of the running member
  * @throws {SetupError}
  */
 export async function findForeignData(
   place: DataPlace,
   uid: number,
-  oldGid: number | undefined,
   run: RunCommand,
 ): Promise<ForeignData | undefined> {
   const foreign = await findForeign(place, uid, run);
@@ -80,10 +77,10 @@ export async function findForeignData(
     lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
   const link = await onPath(place.data, () => Promise.resolve(parts.find(isLink)));
   if (link !== undefined) {
-    const remedy = `${condition} stop it, give its data to ${SERVICE}, also behind the link ${link} if you have made that, and start it`;
+    const remedy = `${condition} stop it, give ${SERVICE} its data, the link ${link} itself and, if you have made that link, what is behind it; then start it`;
     return { message, remedy };
   }
-  const commands = (await Promise.all(foreign.map((one) => commandsFor(one, oldGid)))).flat();
+  const commands = (await Promise.all(foreign.map(commandsFor))).flat();
   const command = [`systemctl stop ${SERVICE}`, ...commands, `systemctl start ${SERVICE}`].join(' && ');
   return { message, remedy: [`${condition} run`, paste(command)] };
 }

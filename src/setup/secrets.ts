@@ -9,6 +9,7 @@
 import { lstatSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 import type { RunCommand } from '../base/command.ts';
+import { asDiagnostic } from '../base/errors.ts';
 import { findRefused, isAllowedByMode } from './access.ts';
 import { hasAcl } from './acl.ts';
 import { onPath, type Rights } from './files.ts';
@@ -33,30 +34,35 @@ export function clientRightsFor({ uid, gid, mode }: Stats): Rights | undefined {
   return { uid: 0, gid, mode: 0o600 | (wasShutOut ? 0 : mode & 0o070) };
 }
 
+/** With the owner and the group that member.pem has to have. */
 export interface KeyUser extends MemberUser {
-  /** The group of member.pem. */
+  readonly keyUid: number;
   readonly keyGid: number | undefined;
 }
 
-/** A member that runs is not restarted, so it needs the number of its start. Another group with that number must not gain the key. */
-async function findKeyGid({ gid, running }: MemberUser, run: RunCommand): Promise<number | undefined> {
-  if (running === undefined || running.gid === gid) return gid;
-  if ((await findOtherWith(run, 'group', running.gid)) === undefined) return running.gid;
-  const key = await statIfPresent(FILES.member);
-  if (key === undefined) return gid;
-  const other = { uid: NOBODY, gid: running.gid };
-  if (!(await hasAcl(run, FILES.member))) return isAllowedByMode(key, other) ? running.gid : gid;
-  const refused = await findRefused(run, other, [['-r', FILES.member]]);
-  return refused === undefined ? running.gid : gid;
+/** Whether another group with this number gains nothing if member.pem goes to it. */
+async function isHarmless(gid: number, key: Stats | undefined, run: RunCommand): Promise<boolean> {
+  // A lookup that fails counts as a name.
+  if ((await findOtherWith(run, 'group', gid).catch(asDiagnostic)) === undefined) return true;
+  if (key === undefined) return false;
+  const other = { uid: NOBODY, gid };
+  if (!(await hasAcl(run, FILES.member))) return isAllowedByMode(key, other);
+  return (await findRefused(run, other, [['-r', FILES.member]])) === undefined;
 }
 
 /**
+ * A member that runs is not restarted, so it keeps its key by the numbers of its start: by its group, or where that would
+ * show the key to another group, as the owner that it is.
  * @param pid that of the member; 0 if none runs
  * @throws {SetupError}
  */
 export async function findKeyUser(run: RunCommand, pid: number): Promise<KeyUser> {
   const user = await findUser(run, pid);
-  return { ...user, keyGid: await findKeyGid(user, run) };
+  const { gid, running } = user;
+  if (running === undefined || running.gid === gid) return { ...user, keyUid: 0, keyGid: gid };
+  const key = await statIfPresent(FILES.member);
+  if (await isHarmless(running.gid, key, run)) return { ...user, keyUid: 0, keyGid: running.gid };
+  return { ...user, keyUid: key?.uid === running.uid ? running.uid : 0, keyGid: gid };
 }
 
 /** A site can have moved a key behind a link after its renewal. */
@@ -101,7 +107,8 @@ async function isMemberKeyExposed(
   user: KeyUser | undefined,
   run: RunCommand,
 ): Promise<boolean> {
-  if (isExposed(stats, { uid: user?.uid, gid: stats.gid })) return true;
+  if (isExposed(stats, { uid: user?.keyUid === stats.uid ? stats.uid : user?.uid, gid: stats.gid }))
+    return true;
   if (!isGroupReading(stats)) return false;
   // A number that no group has lets nobody in.
   const isForeign = user !== undefined && ![0, user.keyGid].includes(stats.gid);

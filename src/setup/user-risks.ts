@@ -46,8 +46,9 @@ function lostUserRisk({ uid, gid }: MemberUser): Risk {
 async function accessRisks(user: KeyUser, next: Ids, hasAnswered: boolean, run: RunCommand): Promise<Risk[]> {
   const [key, path] = await Promise.all([statIfPresent(FILES.member), findClosed(next, hasAnswered, run)]);
   const stats = path === undefined ? undefined : await statIfPresent(path);
-  const closed: string[] =
-    key && !isAllowedByMode(key, { uid: next.uid, gid: user.keyGid }) ? [FILES.member] : [];
+  // At a start, the unit gives the key to the member's group.
+  const reader = { uid: next.uid, gid: user.running ? user.keyGid : key?.gid };
+  const closed: string[] = key && !isAllowedByMode(key, reader) ? [FILES.member] : [];
   const risks = [];
   if (path !== undefined && stats !== undefined) {
     const isOurs = path === FILES.ca || (path === KEY_DIRECTORY && (await isPlain(stats, user, run)));
@@ -61,7 +62,7 @@ async function accessRisks(user: KeyUser, next: Ids, hasAnswered: boolean, run: 
 async function dataRisks({ uid, running }: MemberUser, standard: string, run: RunCommand): Promise<Risk[]> {
   if (uid === undefined) return [];
   try {
-    const data = await findForeignData(await findDataPlace(standard), uid, running?.gid, run);
+    const data = await findForeignData(await findDataPlace(standard), uid, run);
     if (data === undefined) return [];
     return [running === undefined ? data : { message: data.message, restart: data.remedy }];
   } catch (error) {

@@ -113,7 +113,7 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
     assert.match(said, /setfacl/);
     assert.doesNotMatch(said, RESTART);
     await node.run('cp /run/saved /run/ctdb-etcd.pid');
-    await assertMended(node, /no access to \/etc\/ctdb-etcd, /);
+    await assertMended(node, /no access to \/etc\/ctdb-etcd$/);
   });
 
   test('stay with the running member if its old group cannot enter the directory', async () => {
@@ -149,9 +149,8 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
 
   test("of moved data come back with a directory of the member's group, and with files of root among it", async () => {
     using node = await joined();
-    await dropPrivileges(node);
-    await node.run(`${MOVE_DATA}; cd /var/lib/moved; chown -R ctdb-etcd: .; chown root . member/snap/db; chmod 770 .
-      sed -i s/^ctdb-etcd:/other:/ /etc/passwd /etc/group; echo '[ $1 != stop ] || exit 0' >/run/hook`);
+    await node.run(`${MOVE_DATA}; cd /var/lib/moved; ln -s . loop; chown -R ctdb-etcd: .; chown root . member/snap/db; chmod 770 .
+      sed -i s/^ctdb-etcd:/other:/ /etc/passwd /etc/group`);
     await node.run(/systemctl stop [^[\n]*/.exec(await node.run(`${node.join} 2>&1`))[0]);
     await node.run(`cd /var/lib/moved; ${AS_MEMBER} touch new member/snap/db`);
   });
@@ -162,7 +161,7 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
     const said = await node.run(`${node.join} 2>&1`);
     assert.match(said, /link \/var\/lib\/moved\/member /);
     assert.doesNotMatch(said, RESTART);
-    await node.run('chown -R ctdb-etcd: /var/lib/behind');
+    await node.run('chown -hR ctdb-etcd: /var/lib/{moved,behind}');
     assert.deepEqual(await findings(node), []);
   });
 
@@ -181,6 +180,43 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
       `cd ${KEYS}; setfacl -d -m u:65534:r .; rm client.pem; ${node.join}; chmod 640 client.pem`,
     );
     assert.equal(await node.run(`cd ${KEYS}; ${AS_NOBODY} find ca.pem client.pem -readable`), 'ca.pem\n');
+  });
+
+  test('stay with a running member that owns its key, while its old group must not get it', async () => {
+    using node = await joined();
+    await dropPrivileges(node);
+    await node.run(
+      `${RENUMBER_GROUP}; chown ctdb-etcd:root ${KEYS}/member.pem; chmod 400 ${KEYS}/member.pem`,
+    );
+    await node.renew();
+    await node.run(
+      `${node.join}; setpriv --reuid=ctdb-etcd --regid=other --clear-groups cat ${KEYS}/member.pem`,
+    );
+    assert.equal(await node.run(READ_AS_OTHER), '');
+    await assertWarned(node, /old number/);
+  });
+
+  test("are renewed although the lookup of the running member's old group fails", async () => {
+    using node = await joined();
+    await dropPrivileges(node);
+    await node.run('groupmod -g 2300 ctdb-etcd');
+    await standIn(node, 'getent', '[ "$2" = ctdb-etcd ] && exec /usr/bin/getent "$@"');
+    await node.renew();
+    assert.match(await node.run(node.join), /update \S+member\.pem/);
+  });
+
+  test("raise no warning for a site's copy of the journal, or for a group that the next start hands the key to", async () => {
+    using node = await joined();
+    await node.run(`cd ${KEYS}; install -m 644 journal.json journal.json.~1~; groupmod -g 2300 ctdb-etcd`);
+    assert.deepEqual(await findings(node), []);
+  });
+
+  test("lose the member's entry in the ACL of the directory in leave", async () => {
+    using node = await joined();
+    await node.run(
+      `touch ${KEYS}/local.env; setfacl -m u:ctdb-etcd:x,u:daemon:x ${KEYS}; ctdb_etcd_lock leave --force`,
+    );
+    assert.deepEqual((await node.run(`getfacl -p ${KEYS}`)).match(/^user:\w+/gm), ['user:daemon']);
   });
 
   test('are renewed although the lost user cannot be created', async () => {

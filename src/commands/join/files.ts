@@ -15,11 +15,11 @@ type Write = NonNullable<FileOptions['write']>;
 
 /** An earlier step may have created the group. Without one the key is root's, and the unit hands it over at a start. */
 export const memberKeyWriter =
-  ({ keyGid }: KeyUser, run: RunCommand): Write =>
+  ({ keyUid, keyGid }: KeyUser, run: RunCommand): Write =>
   async (path, content) => {
     const gid = keyGid ?? (await findUser(run, 0)).gid ?? 0;
     const create = (temporary: string): Promise<void> => createWithoutAcl(run, temporary);
-    return writeAtomically(path, content, { create, mode: MEMBER_KEY_MODE, owner: { uid: 0, gid } });
+    return writeAtomically(path, content, { create, mode: MEMBER_KEY_MODE, owner: { uid: keyUid, gid } });
   };
 
 /** The issuer's name does not tell, because all CAs from `init` have the same. A certificate alone is public, and its rights mean nothing. */

@@ -69,7 +69,8 @@ async function planMemberKey({ plan, run }: Repairing, user: KeyUser): Promise<v
   const stats = plan.written.has(FILES.member) ? undefined : await statIfPresent(FILES.member);
   if (stats === undefined) return;
   const path = await resolved(FILES.member);
-  const isAsRuled = stats.uid === 0 && stats.gid === user.keyGid && (stats.mode & 0o777) === MEMBER_KEY_MODE;
+  const isAsRuled =
+    stats.uid === user.keyUid && stats.gid === user.keyGid && (stats.mode & 0o777) === MEMBER_KEY_MODE;
   if (isAsRuled && !(await hasAcl(run, path))) return;
   // A new file has no ACL, and the running member can read its key at every moment.
   plan.addRepair(`let only root and the member's group read ${path}`, () =>

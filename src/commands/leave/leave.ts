@@ -40,7 +40,7 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
 
   const isAsking = !options.force && !options['dry-run'];
   if (options['dry-run'] || isAsking) await plan.apply(true, out, interrupted);
-  for (const warning of plan.warnings) warnOn(context)(warning);
+  for (const warning of plan.warnings.splice(0)) warnOn(context)(warning);
   if (options['dry-run']) return 0;
   if (isAsking) {
     if (!(await confirm({ question: 'Take these steps?', refusal: 'Nothing changed' }, context))) return 1;
@@ -50,6 +50,7 @@ export async function run({ options }: Args<'leave'>, context: CommandContext): 
   // One that was inferred depends on backups, which the steps remove.
   await saveJournal(journal);
   await plan.apply(false, isAsking ? { ...out, write: () => undefined } : out, interrupted);
+  for (const warning of plan.warnings) warnOn(context)(warning);
   if (isAsking) out.write(`Done: all ${plan.steps.length} steps\n`);
   for (const directory of [FILES.journal, `${SYSTEMD_DIRECTORY}/${ADDRESS_DROP_IN}`].map(dirname))
     await rmdir(directory).catch(() => undefined); // it has files of the administrator

@@ -3,9 +3,11 @@ import { existsSync } from 'node:fs';
 import { chown, readFile, realpath, rename } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { CLIENT_PORT } from '../../bundle/cluster.ts';
+import { hasAcl } from '../../setup/acl.ts';
 import { onPath, syncDirectory } from '../../setup/files.ts';
 import { FILES, KEY_DIRECTORY, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { asidePrefixOf, findDataPlace, partsOf, readSetting } from '../../setup/member-data.ts';
+import { mustRun, unhurried } from '../../setup/must-run.ts';
 import { type Plan, statIfPresent, textOf } from '../../setup/plan.ts';
 import { listMembers, ownerOf } from '../../setup/reach.ts';
 import { readUnit } from '../../setup/systemd.ts';
@@ -46,8 +48,13 @@ export async function planMember(plan: Plan, { run, clock }: CommandContext): Pr
       .find((line) => line.startsWith(`${SERVICE}:`))
       ?.split(':') ?? [];
   if (home !== STATE_DIRECTORY) return;
-  // The directory stays if it has files of the site, and the next group may get the member's number.
-  if ((await statIfPresent(KEY_DIRECTORY))?.gid === Number(gid)) plan.addCommand('chgrp', '0', KEY_DIRECTORY);
+  // The directory stays if it has files of the site, and the next user and group may get the member's numbers.
+  const directory = await statIfPresent(KEY_DIRECTORY);
+  if (directory?.gid === Number(gid)) plan.addCommand('chgrp', '0', KEY_DIRECTORY);
+  if (directory !== undefined && (await hasAcl(unhurried(run), KEY_DIRECTORY)))
+    plan.addRepair(`take ${SERVICE} out of the ACL of ${KEY_DIRECTORY}`, () =>
+      mustRun(run, 'setfacl', '-n', '-x', `u:${SERVICE}`, KEY_DIRECTORY),
+    );
   plan.addCommand('userdel', SERVICE);
 }
 
