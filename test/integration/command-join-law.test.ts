@@ -127,13 +127,22 @@ describe('nobody but the member can read more after join', { skip: lacks('sandbo
         // One closed directory can hide the next.
         for (let said = await node.run(join), round = 0; ; said = await node.run(join), round += 1) {
           await assertLawful();
-          const [command] = /setfacl [^[\n]*/.exec(said) ?? [];
+          // Of an ACL that keeps the member from ca.pem, join only warns.
+          const [command] = /an ACL .*ca\.pem/.test(said)
+            ? [`setfacl -b ${KEYS}/ca.pem`]
+            : (/setfacl [^[\n]*/.exec(said) ?? []);
           if (command === undefined) break;
-          assert.ok(round < 2, said);
+          assert.ok(round < 3, said);
           await node.run(command);
         }
         await node.run(`${AS_MEMBER} cat ${KEYS}/ca.pem; ${AS_MEMBER} test -e ${KEYS}/member.pem`);
-        assert.match(await node.run(`ls -lnL ${KEYS}/member.pem`), /^-rw-r-----\.? 1 0 2[23]00 /);
+        // Only so can that member go on reading a key which its old group must not get.
+        const mayOwn =
+          !isNewCa && site.isRunningAsUser && site.isRenumbered && site.files[1].owner === 'ctdb-etcd';
+        const [mode, , owner, group] = (await node.run(`ls -lL ${KEYS}/member.pem`)).split(' ');
+        assert.match(mode, /^-rw-r-----\.?$/);
+        assert.match(owner, mayOwn ? /^(root|ctdb-etcd)$/ : /^root$/);
+        assert.match(group, site.isRunningAsUser && !isNewCa ? /^(ctdb-etcd|other)$/ : /^ctdb-etcd$/);
         const left = (await findings(node)).filter((one) => !one.includes('old number'));
         assert.deepEqual(left, []);
       };
