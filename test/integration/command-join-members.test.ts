@@ -283,6 +283,7 @@ describe('members', { skip: lacks('sandbox'), concurrency: 3 }, () => {
     assert.deepEqual(steps, [
       'update /etc/ctdb-etcd/client.pem',
       'update /etc/ctdb-etcd/member.pem',
+      'close /etc/ctdb-etcd/member.pem.~1~',
       'update /etc/ctdb-etcd/cluster.json',
     ]);
     await fs1.stopMember();
