@@ -71,7 +71,9 @@ export class Site {
     const exports =
       this.#way === 'with TLS'
         ? withTls
-        : withTls.map((line) => line.replace(/ ETCDCTL_CACERT=\S+/, '').replaceAll('https:', 'http:'));
+        : withTls
+            .filter((line) => !line.includes('CACERT'))
+            .map((line) => line.replaceAll('https:', 'http:'));
     const asRoot = 'if [ -e auth-is-on ]; then export ETCDCTL_USER="root:$(cat root-password)"; fi';
     const path = `${dirname(etcdProgram(RELEASE, 'etcdctl'))}:${process.env['PATH'] ?? ''}`;
     return runChecked('bash', ['-euo', 'pipefail', '-c', [...exports, asRoot, script].join('\n')], {
