@@ -2,7 +2,7 @@
  * Data that local.env has moved keeps its owner when the member's user gets a new number: at a start, the unit hands over
  * only its own directory. The running member needs its data as it is, so `join` cannot do that either.
  */
-import { lstatSync } from 'node:fs';
+import { lstatSync, statSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
 import { type Advice, paste } from '../base/diagnostic.ts';
 import { shellWord } from '../base/shell-word.ts';
@@ -58,6 +58,26 @@ async function commandsFor({ directory, isData, owner, group }: Foreign): Promis
   ];
 }
 
+/** Whether the member can write into the directory after those commands. An ACL, for one, keeps the old number. */
+function getsDirectory({ directory, owner, group }: Foreign, nextUid: number): boolean {
+  const { uid, gid, mode } = statSync(directory);
+  const isByGroup = gid !== 0 && gid === Number(group) && (mode & 0o020) !== 0;
+  return [Number(owner), nextUid].includes(uid) || isByGroup || (mode & 0o002) !== 0;
+}
+
+/** What the commands would leave undone, so that they would stop the member for good. */
+function findLeftOver(place: DataPlace, foreign: readonly Foreign[], uid: number): string[] {
+  // The old owner can have made such a link.
+  const links = ['member', 'member/wal', 'member/snap']
+    .map((part) => `${place.data}/${part}`)
+    .filter((path) => lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true);
+  const closed = foreign.filter((one) => !getsDirectory(one, uid));
+  return [
+    ...closed.map(({ directory }) => `the right to write to ${directory}`),
+    ...links.map((link) => `the link ${link} itself and, if you have made that link, what is behind it`),
+  ];
+}
+
 /**
  * @param uid that of the member's next start
  * @throws {SetupError}
@@ -71,13 +91,9 @@ export async function findForeignData(
   if (foreign.length === 0) return undefined;
   const message = `the data in ${foreign.map(({ directory }) => directory).join(' and ')} belongs to another user than ${SERVICE}, so the member cannot start again`;
   const condition = 'unless etcd needs this member for its quorum at the moment,';
-  // The old owner can have made such a link. A command that left it out would stop the member for good.
-  const parts = ['member', 'member/wal', 'member/snap'].map((part) => `${place.data}/${part}`);
-  const isLink = (path: string): boolean =>
-    lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-  const link = await onPath(place.data, () => Promise.resolve(parts.find(isLink)));
-  if (link !== undefined) {
-    const remedy = `${condition} stop it, give ${SERVICE} its data, the link ${link} itself and, if you have made that link, what is behind it; then start it`;
+  const left = await onPath(place.data, () => Promise.resolve(findLeftOver(place, foreign, uid)));
+  if (left.length > 0) {
+    const remedy = `${condition} stop it, give ${SERVICE} ${['its data', ...left].join(', and ')}; then start it`;
     return { message, remedy };
   }
   const commands = (await Promise.all(foreign.map(commandsFor))).flat();

@@ -15,7 +15,7 @@ import { hasAcl } from './acl.ts';
 import { onPath, type Rights } from './files.ts';
 import type { Journal } from './journal.ts';
 import { FILES } from './layout.ts';
-import { findOtherWith, findUser, type MemberUser } from './member-user.ts';
+import { findOtherWith, findUser, type Ids, type MemberUser } from './member-user.ts';
 import { backupsBeside, backupsOf, readIfPresent, statIfPresent } from './plan.ts';
 import { isCredential } from './whole-files.ts';
 
@@ -40,19 +40,21 @@ export interface KeyUser extends MemberUser {
   readonly keyGid: number | undefined;
 }
 
-/** Whether another group with this number gains nothing if member.pem goes to it. */
-async function isHarmless(gid: number, key: Stats | undefined, run: RunCommand): Promise<boolean> {
-  // A lookup that fails counts as a name.
-  if ((await findOtherWith(run, 'group', gid).catch(asDiagnostic)) === undefined) return true;
+async function readsMemberKey(ids: Ids, run: RunCommand): Promise<boolean> {
+  const key = await statIfPresent(FILES.member);
   if (key === undefined) return false;
-  const other = { uid: NOBODY, gid };
-  if (!(await hasAcl(run, FILES.member))) return isAllowedByMode(key, other);
-  return (await findRefused(run, other, [['-r', FILES.member]])) === undefined;
+  if (!(await hasAcl(run, FILES.member))) return isAllowedByMode(key, ids);
+  return (await findRefused(run, ids, [['-r', FILES.member]])) === undefined;
 }
+
+/** Whether another group with this number gains nothing if member.pem goes to it. A lookup that fails counts as a name. */
+const isHarmless = async (gid: number, run: RunCommand): Promise<boolean> =>
+  (await findOtherWith(run, 'group', gid).catch(asDiagnostic)) === undefined ||
+  readsMemberKey({ uid: NOBODY, gid }, run);
 
 /**
  * A member that runs is not restarted, so it keeps its key by the numbers of its start: by its group, or where that would
- * show the key to another group, as the owner that it is.
+ * show the key to another group, as the owner.
  * @param pid that of the member; 0 if none runs
  * @throws {SetupError}
  */
@@ -60,9 +62,8 @@ export async function findKeyUser(run: RunCommand, pid: number): Promise<KeyUser
   const user = await findUser(run, pid);
   const { gid, running } = user;
   if (running === undefined || running.gid === gid) return { ...user, keyUid: 0, keyGid: gid };
-  const key = await statIfPresent(FILES.member);
-  if (await isHarmless(running.gid, key, run)) return { ...user, keyUid: 0, keyGid: running.gid };
-  return { ...user, keyUid: key?.uid === running.uid ? running.uid : 0, keyGid: gid };
+  if (await isHarmless(running.gid, run)) return { ...user, keyUid: 0, keyGid: running.gid };
+  return { ...user, keyUid: (await readsMemberKey(running, run)) ? running.uid : 0, keyGid: gid };
 }
 
 /** A site can have moved a key behind a link after its renewal. */

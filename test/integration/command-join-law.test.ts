@@ -18,7 +18,15 @@ const rightsOf = (modes, right) =>
     mode: fc.constantFrom(...modes),
     owner: fc.constantFrom('0', '0', '0', '2001', 'ctdb-etcd'),
     group: fc.constantFrom('0', '2001', '2100', '2200'),
-    acl: fc.constantFrom('', '', '', `u:2001:${right}`, `g:2100:${right}`, 'u:2002:-'),
+    acl: fc.constantFrom(
+      '',
+      '',
+      '',
+      `u:2001:${right}`,
+      `g:2100:${right}`,
+      'u:2002:-',
+      `u:ctdb-etcd:${right}`,
+    ),
     // A chmod after the ACL masks its entries.
     isMasked: fc.boolean(),
     isLink: fc.constantFrom(false, false, false, true),
@@ -109,6 +117,10 @@ describe('nobody but the member can read more after join', { skip: lacks('sandbo
             (line) => !PUBLIC.test(line) && (site.isRenumbered || !line.startsWith('successor')),
           );
         const before = await ask();
+        const asRunning = AS_MEMBER.replace('regid=ctdb-etcd', site.isRenumbered ? 'regid=other' : '$&');
+        const doesMemberRead = async () =>
+          (await node.try(`${asRunning} cat ${KEYS}/member.pem`)).status === 0;
+        const didMemberRead = !isNewCa && site.isRunningAsUser && (await doesMemberRead());
         const assertLawful = async () => {
           const after = await ask();
           assert.deepEqual(
@@ -121,6 +133,7 @@ describe('nobody but the member can read more after join', { skip: lacks('sandbo
             (/client\.pem$/.test(line) || (site.isRunningAsUser && /^successor .*member\.pem$/.test(line)));
           const open = after.filter((line) => !/(bundle|bak)$/.test(line) && !isKept(line));
           assert.deepEqual(open, []);
+          if (didMemberRead) assert.ok(await doesMemberRead(), 'the running member has lost its key');
         };
 
         const join = `ctdb_etcd_lock join /run/${bundle}.bundle 2>&1`;
@@ -137,8 +150,7 @@ describe('nobody but the member can read more after join', { skip: lacks('sandbo
         }
         await node.run(`${AS_MEMBER} cat ${KEYS}/ca.pem; ${AS_MEMBER} test -e ${KEYS}/member.pem`);
         // Only so can that member go on reading a key which its old group must not get.
-        const mayOwn =
-          !isNewCa && site.isRunningAsUser && site.isRenumbered && site.files[1].owner === 'ctdb-etcd';
+        const mayOwn = didMemberRead && site.isRenumbered;
         const [mode, , owner, group] = (await node.run(`ls -lL ${KEYS}/member.pem`)).split(' ');
         assert.match(mode, /^-rw-r-----\.?$/);
         assert.match(owner, mayOwn ? /^(root|ctdb-etcd)$/ : /^root$/);

@@ -155,6 +155,29 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
     await node.run(`cd /var/lib/moved; ${AS_MEMBER} touch new member/snap/db`);
   });
 
+  test('of moved data get a command only if the member can write to the directory after it', async () => {
+    using node = await joined();
+    await node.run(MOVE_DATA);
+    for (const [rights, hasCommand] of [
+      ['chown 4242:0 .; chmod 700 .', true],
+      ['chown ctdb-etcd:0 .; chmod 700 .', true],
+      ['chown 0:4343 . member; chown 4242 member; chmod 770 .', true],
+      ['chmod 1777 .', true],
+      ['chown 0:4343 .; chmod 770 .', false],
+      ['chmod 700 .; setfacl -m u:4242:rwx .', false],
+    ]) {
+      await node.run(`cd /var/lib/moved; chown 0:0 .; chown -R 4242:0 member; ${rights}`);
+      const said = await node.run(`${node.join} 2>&1`);
+      if (hasCommand) {
+        await node.run(/chown [^[\n]*(?= && systemctl start)/.exec(said)[0]);
+        await node.run(`cd /var/lib/moved; ${AS_MEMBER} mktemp -p . && ${AS_MEMBER} mktemp -p member`);
+      } else {
+        assert.match(said, /write to \/var\/lib\/moved\b/);
+        assert.doesNotMatch(said, RESTART);
+      }
+    }
+  });
+
   test('of moved data behind a link are left to the site, without a command that stops the member', async () => {
     using node = await joined();
     await node.run(`${MOVE_DATA}; cd /var/lib; mv moved/member behind; ln -s ../behind moved/member`);
@@ -182,19 +205,21 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
     assert.equal(await node.run(`cd ${KEYS}; ${AS_NOBODY} find ca.pem client.pem -readable`), 'ca.pem\n');
   });
 
-  test('stay with a running member that owns its key, while its old group must not get it', async () => {
-    using node = await joined();
-    await dropPrivileges(node);
-    await node.run(
-      `${RENUMBER_GROUP}; chown ctdb-etcd:root ${KEYS}/member.pem; chmod 400 ${KEYS}/member.pem`,
-    );
-    await node.renew();
-    await node.run(
-      `${node.join}; setpriv --reuid=ctdb-etcd --regid=other --clear-groups cat ${KEYS}/member.pem`,
-    );
-    assert.equal(await node.run(READ_AS_OTHER), '');
-    await assertWarned(node, /old number/);
-  });
+  for (const [way, rights] of Object.entries({
+    'as the owner': 'chown ctdb-etcd:root member.pem; chmod 400 member.pem',
+    'by an ACL': 'chown root:root member.pem; setfacl -m u:ctdb-etcd:r member.pem',
+  }))
+    test(`stay with a running member that reads its key ${way}, while its old group must not get it`, async () => {
+      using node = await joined();
+      await dropPrivileges(node);
+      await node.run(`${RENUMBER_GROUP}; cd ${KEYS}; ${rights}`);
+      await node.renew();
+      await node.run(
+        `${node.join}; setpriv --reuid=ctdb-etcd --regid=other --clear-groups cat ${KEYS}/member.pem`,
+      );
+      assert.equal(await node.run(READ_AS_OTHER), '');
+      await assertWarned(node, /old number/);
+    });
 
   test("are renewed although the lookup of the running member's old group fails", async () => {
     using node = await joined();
