@@ -6,6 +6,7 @@ import { lstatSync, statSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
 import { type Advice, paste } from '../base/diagnostic.ts';
 import { shellWord } from '../base/shell-word.ts';
+import { hasAcl } from './acl.ts';
 import { onPath, resolved } from './files.ts';
 import { SERVICE, STATE_DIRECTORY } from './layout.ts';
 import { type DataPlace, partsOf } from './member-data.ts';
@@ -58,20 +59,32 @@ async function commandsFor({ directory, isData, owner, group }: Foreign): Promis
   ];
 }
 
-/** Whether the member can write into the directory after those commands. An ACL, for one, keeps the old number. */
-function getsDirectory({ directory, owner, group }: Foreign, nextUid: number): boolean {
+/** Whether the member can write into the directory after those commands. */
+async function getsDirectory(
+  { directory, owner, group }: Foreign,
+  nextUid: number,
+  run: RunCommand,
+): Promise<boolean> {
   const { uid, gid, mode } = statSync(directory);
-  const isByGroup = gid !== 0 && gid === Number(group) && (mode & 0o020) !== 0;
-  return [Number(owner), nextUid].includes(uid) || isByGroup || (mode & 0o002) !== 0;
+  if ([Number(owner), nextUid].includes(uid)) return true;
+  // An ACL keeps the old number, and the mode then shows its mask in place of the group's rights.
+  if (await hasAcl(run, directory)) return false;
+  return (mode & (gid !== 0 && gid === Number(group) ? 0o020 : 0o002)) !== 0;
 }
 
 /** What the commands would leave undone, so that they would stop the member for good. */
-function findLeftOver(place: DataPlace, foreign: readonly Foreign[], uid: number): string[] {
+async function findLeftOver(
+  place: DataPlace,
+  foreign: readonly Foreign[],
+  uid: number,
+  run: RunCommand,
+): Promise<string[]> {
   // The old owner can have made such a link.
   const links = ['member', 'member/wal', 'member/snap']
     .map((part) => `${place.data}/${part}`)
     .filter((path) => lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true);
-  const closed = foreign.filter((one) => !getsDirectory(one, uid));
+  const closed = [];
+  for (const one of foreign) if (!(await getsDirectory(one, uid, run))) closed.push(one);
   return [
     ...closed.map(({ directory }) => `the right to write to ${directory}`),
     ...links.map((link) => `the link ${link} itself and, if you have made that link, what is behind it`),
@@ -91,7 +104,7 @@ export async function findForeignData(
   if (foreign.length === 0) return undefined;
   const message = `the data in ${foreign.map(({ directory }) => directory).join(' and ')} belongs to another user than ${SERVICE}, so the member cannot start again`;
   const condition = 'unless etcd needs this member for its quorum at the moment,';
-  const left = await onPath(place.data, () => Promise.resolve(findLeftOver(place, foreign, uid)));
+  const left = await onPath(place.data, () => findLeftOver(place, foreign, uid, run));
   if (left.length > 0) {
     const remedy = `${condition} stop it, give ${SERVICE} ${['its data', ...left].join(', and ')}; then start it`;
     return { message, remedy };

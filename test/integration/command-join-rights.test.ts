@@ -165,6 +165,7 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
       ['chmod 1777 .', true],
       ['chown 0:4343 .; chmod 770 .', false],
       ['chmod 700 .; setfacl -m u:4242:rwx .', false],
+      ['setfacl -b .; chgrp 4343 . member; chmod 750 .; setfacl -m u:4242:rwx .', false],
     ]) {
       await node.run(`cd /var/lib/moved; chown 0:0 .; chown -R 4242:0 member; ${rights}`);
       const said = await node.run(`${node.join} 2>&1`);
