@@ -5,6 +5,7 @@ import { shellWord } from '../../src/base/shell-word.ts';
 import { DONE, WOULD, makeSandbox } from '../support/join-sandbox.ts';
 import { lacks } from '../support/namespaces.ts';
 import {
+  PREVIOUS,
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
@@ -146,7 +147,7 @@ describe('leave', { skip: lacks('sandbox') }, () => {
       assert.deepEqual(await stateOf(node), original);
     });
 
-  for (const release of [RELEASE_1_2, RELEASE_1_3, RELEASE_1_4, RELEASE_1_10_1, RELEASE_1_11])
+  for (const release of [RELEASE_1_2, RELEASE_1_3, RELEASE_1_4, RELEASE_1_10_1, RELEASE_1_11, PREVIOUS])
     test(
       `undoes a set-up of release ${release.version} that was renewed since`,
       { skip: release.lacking },
