@@ -1,4 +1,4 @@
-/** The shares whose sessions keep acknowledged writes in their own memory. */
+/** What smb.conf says of the shares, and those whose sessions keep acknowledged writes in their own memory. */
 import { existsSync } from 'node:fs';
 import type { RunCommand } from '../base/command.ts';
 import { FileError, readFileInTime } from '../base/read-file.ts';
@@ -10,13 +10,58 @@ export interface ShareFacts {
   readonly unknown?: { readonly source: 'testparm' | 'ceph.conf'; readonly clause: string } | undefined;
 }
 
+interface Share {
+  readonly share: string;
+  /** Its `vfs objects`. */
+  readonly modules: readonly string[];
+  /** Its own value, or that of [global], as testparm spells it. Undefined for Samba's default. */
+  readonly valueOf: (name: string) => string | undefined;
+}
+
 // testparm waits for CTDB when smb.conf includes the registry.
 const TIMEOUT_MS = 3_000;
 const LARGEST_FILE_BYTES = 65_536;
+const MOST_NAMED = 3;
 
 // Prints `[SHARE]<tab>NAME = VALUE` for what matters here: with many shares, the whole would be too long.
+// Without a path of its own, [homes] serves the user's home directory.
 const TESTPARM_SCRIPT = `all=$(testparm -s) || exit
-printf '%s\\n' "$all" | awk '/^\\[/ { share = $0 } /^\\t(vfs objects|ceph(_new)?:)/ { print share $0 }'`;
+printf '%s\\n' "$all" | awk -v names="$1" '/^\\[/ { share = $0 }
+  tolower($0) == "[homes]" { print share "\\tpath = %H" }
+  $0 ~ "^\\t(vfs objects|" names ")" { print share $0 }
+  END { print "end" }'`;
+
+/** For a message. */
+export function namesOf(shares: readonly { readonly share: string }[]): string {
+  const names = [...new Set(shares.map(({ share }) => `[${share}]`))];
+  const more = names.length > MOST_NAMED ? ` and ${names.length - MOST_NAMED} more` : '';
+  return names.slice(0, MOST_NAMED).join(', ') + more;
+}
+
+/**
+ * @param names a regular expression for the start of the settings that are wanted
+ * @returns the sections that have one of them, or a clause that says why they are unknown
+ */
+export async function readShares(run: RunCommand, names: string): Promise<Share[] | string> {
+  const outcome = await run('sh', ['-c', TESTPARM_SCRIPT, 'sh', names], TIMEOUT_MS);
+  if (outcome.kind === 'missing') return []; // no Samba here
+  // What testparm prints is left out: several lines, of which the first do not have the cause.
+  const failure = outcome.kind === 'timeout' ? 'testparm does not answer' : 'testparm fails';
+  if (outcome.kind !== 'exited') return failure;
+  if (outcome.code !== 0) {
+    const smbConf = /^Load smb config files from (.+)/m.exec(outcome.stderr)?.[1];
+    const hasNoSamba = smbConf !== undefined && !existsSync(smbConf);
+    return hasNoSamba ? [] : failure;
+  }
+  if (!/^end$/m.test(outcome.stdout)) return 'testparm lists too many shares';
+  const shares = new Map<string, Map<string, string>>();
+  for (const [, share = '', name = '', value = ''] of outcome.stdout.matchAll(/^\[(.*)\]\t(.*?) = ?(.*)/gm))
+    shares.set(share, (shares.get(share) ?? new Map<string, string>()).set(name, value));
+  return [...shares].map(([share, own]) => {
+    const valueOf = (name: string): string | undefined => own.get(name) ?? shares.get('global')?.get(name);
+    return { share, modules: valueOf('vfs objects')?.split(/[\s,]+/) ?? [], valueOf };
+  });
+}
 
 /** As Ceph reads it: the most specific section counts, and in a name a space is the same as `_`. */
 export function isCacheOff(cephConf: string, user: string): boolean {
@@ -32,28 +77,12 @@ export function isCacheOff(cephConf: string, user: string): boolean {
 }
 
 export async function inspectShares(run: RunCommand): Promise<ShareFacts> {
-  const outcome = await run('sh', ['-c', TESTPARM_SCRIPT], TIMEOUT_MS);
-  if (outcome.kind === 'missing') return { caching: [] }; // no Samba here
-  // What testparm prints is left out: several lines, of which the first do not have the cause.
-  const clause = outcome.kind === 'timeout' ? 'testparm does not answer' : 'testparm fails';
-  const failed: ShareFacts = { caching: [], unknown: { source: 'testparm', clause } };
-  if (outcome.kind !== 'exited') return failed;
-  if (outcome.code !== 0) {
-    const smbConf = /^Load smb config files from (.+)/m.exec(outcome.stderr)?.[1];
-    const hasNoSamba = smbConf !== undefined && !existsSync(smbConf);
-    return hasNoSamba ? { caching: [] } : failed;
-  }
-  const shares = new Map<string, Map<string, string>>();
-  for (const [, share = '', name = '', value = ''] of outcome.stdout.matchAll(/^\[(.*)\]\t(.*?) = ?(.*)/gm))
-    shares.set(share, (shares.get(share) ?? new Map<string, string>()).set(name, value));
-
+  const shares = await readShares(run, 'ceph(_new)?:');
+  if (typeof shares === 'string') return { caching: [], unknown: { source: 'testparm', clause: shares } };
   let unknown: ShareFacts['unknown'];
   const found = await Promise.all(
-    [...shares].map(async ([share, own]) => {
-      const valueOf = (name: string): string | undefined => own.get(name) ?? shares.get('global')?.get(name);
-      const module = valueOf('vfs objects')
-        ?.split(/[\s,]+/)
-        .find((one) => /^ceph(_new)?$/.test(one));
+    shares.map(async ({ share, modules, valueOf }) => {
+      const module = modules.find((one) => /^ceph(_new)?$/.test(one));
       if (module === undefined) return [];
       const cephConf = valueOf(`${module}:config_file`) ?? '/etc/ceph/ceph.conf';
       try {

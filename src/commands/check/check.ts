@@ -64,6 +64,7 @@ async function asReport(
   };
   await gather(facts, options, context, {
     isReadOnly: false,
+    asksStorage: true,
     onStep: (step) => {
       showProgress(paint(err, 'dim', `${STEPS[step]} ...`));
     },
@@ -86,7 +87,7 @@ async function asPlugin(
   const startedAtMs = clock.now();
   const timer = new AbortController();
   const isComplete = await Promise.race([
-    gather(facts, options, context, { isReadOnly: true }).then(() => true),
+    gather(facts, options, context, { isReadOnly: true, asksStorage: false }).then(() => true),
     sleepUntil(clock, startedAtMs + timeoutMs, timer.signal).then(() => false),
   ]);
   timer.abort();

@@ -4,10 +4,13 @@ import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import { ConfigFile } from '../../config/file.ts';
+import { KEYS } from '../../config/keys.ts';
+import { parseLine } from '../../config/line.ts';
 import { helperConfigPath, parseLockString } from '../../ctdb/files/lock-string.ts';
 import { ctdbFile, type Environment } from '../../ctdb/files/paths.ts';
 import { type Profile, PROFILES } from '../../ctdb/profiles.ts';
 import { readTunables } from '../../ctdb/tool/tunables.ts';
+import { WRITE_BEHIND_ID } from '../../inspect/write-behind.ts';
 import {
   ACCEPTED_WARNINGS,
   connectionOf,
@@ -36,6 +39,19 @@ export interface Situation {
   readonly isLegacy: boolean;
 }
 
+/** The value of `accept_warnings`. Other lines of the file can be wrong, until `join` has replaced them. */
+export function acceptedIn(config: Buffer | undefined): readonly string[] {
+  const line = parseLine(linesSetting(config, 'accept_warnings', EDITED_FILES.etcd).at(-1) ?? '');
+  return line === undefined || 'id' in line ? [] : KEYS.accept_warnings.read(line.value);
+}
+
+/** A site's own list stays as it is, unless it was written to lift the refusal of `join`. */
+function withOurs(accepted: readonly string[]): typeof ACCEPTED_WARNINGS | false {
+  const ours = ACCEPTED_WARNINGS.accept_warnings;
+  const isDue = accepted.includes(WRITE_BEHIND_ID) && !accepted.includes(ours);
+  return isDue && { accept_warnings: [ours, ...accepted].join(', ') };
+}
+
 export async function helperConfigOf({
   plan,
   env,
@@ -50,7 +66,10 @@ export async function helperConfigOf({
   // Also after the file was lost, or the package was purged and has brought its sample again.
   const isNew = installed === undefined || (!has('hosts') && !has('cert'));
   const settings = isNew
-    ? { ...connectionOf(cluster), ...(!has('accept_warnings') && ACCEPTED_WARNINGS) }
+    ? {
+        ...connectionOf(cluster),
+        ...(has('accept_warnings') ? withOurs(acceptedIn(present)) : ACCEPTED_WARNINGS),
+      }
     : { ...(hosts !== hostsOf(installed) && { hosts }) };
   const timing = isNew && cluster.profileCount > 0 ? PROFILES[cluster.profile] : profile;
   return edit(journal, 'etcd', present, { ...settings, ...timing?.config });

@@ -29,6 +29,7 @@ import { ctdbConfOf, fenceConfigOf, helperConfigOf, type Situation, tunablesOf }
 import { planFiles } from './files.ts';
 import { adviseLateNode, planNodesFile } from './nodes-file.ts';
 import { readAsCtdbConf, readAsTunables } from './preview.ts';
+import { refuseWriteBehind } from './storage.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
 
@@ -44,6 +45,8 @@ export async function planCtdbNode(
   if (!node.runsCtdb) return;
   const [run, env] = [insisting(context.run), context.env];
   await requirePrograms(run);
+  // Before the refusal that has CTDB stopped, after which testparm cannot read Samba's registry.
+  await refuseWriteBehind(plan, journal, context);
   const oldConf = await plan.read(ctdbFile(env, 'ctdb.conf'));
   const old = await mustReadCtdbConf(run, env);
   // A string for this etcd stays as the administrator has it: CTDB compares it between the nodes.

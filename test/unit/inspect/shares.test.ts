@@ -25,7 +25,7 @@ for (const [name, outcome, isUnknown] of [
   ['is not installed', { kind: 'missing' }, false],
   [
     'names a ceph.conf that cannot be read',
-    exited(0, '', '[a]\tvfs objects = ceph\n[a]\tceph:config_file = /'),
+    exited(0, '', '[a]\tvfs objects = ceph\n[a]\tceph:config_file = /\nend'),
     true,
   ],
 ])

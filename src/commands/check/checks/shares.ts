@@ -1,19 +1,17 @@
 import { paste } from '../../../base/diagnostic.ts';
 import type { Facts } from '../../../inspect/facts.ts';
-import { type Findings, note, warning } from '../finding.ts';
-
-const MOST_NAMED = 3;
+import { namesOf } from '../../../inspect/shares.ts';
+import { explainWriteBehind } from '../../../inspect/write-behind.ts';
+import { finding, type Findings, note, warning } from '../finding.ts';
 
 /** libcephfs caches writes inside smbd's session, and the fence can have to kill that. */
 export function* checkCachingShares({ config, ctdb, fenceRisks, fenceReport }: Facts): Findings {
   if (config?.fence !== true || ctdb?.lockString.kind !== 'helper' || fenceRisks === undefined) return;
   const { caching, unknown } = fenceRisks.shares;
   for (const [cephConf, shares] of Map.groupBy(caching, (one) => one.cephConf)) {
-    const names = shares.slice(0, MOST_NAMED).map(({ share }) => `[${share}]`);
-    const more = shares.length > MOST_NAMED ? ` and ${shares.length - MOST_NAMED} more` : '';
     yield warning(
       'samba-ceph-cache',
-      `sessions of ${names.join(', ')}${more} keep acknowledged writes in Ceph's client cache, and lose them if the fence stops this node while Ceph is out of reach`,
+      `sessions of ${namesOf(shares)} keep acknowledged writes in Ceph's client cache, and lose them if the fence stops this node while Ceph is out of reach`,
       [
         `accept this warning if ceph config set has turned that cache off; otherwise set under [client] in ${cephConf}:`,
         paste('client_oc = false'),
@@ -37,4 +35,13 @@ export function* checkCachingShares({ config, ctdb, fenceRisks, fenceReport }: F
   yield isOutOfService
     ? { ...note('samba-unknown', message), remedy: 'run check again when this node serves' }
     : warning('samba-unknown', message, remedy);
+}
+
+/** Also without the fence, and before the lock is changed: the cache loses writes by itself. */
+export function* checkWriteBehind({ writeBehind, config, configPath }: Facts): Findings {
+  if (writeBehind === undefined || config === undefined || configPath === undefined) return;
+  const { risk, doubt } = explainWriteBehind(writeBehind, configPath, config.acceptWarnings);
+  if (risk) yield finding('warning', risk);
+  // A healthy site could not end a warning about a bind mount, or about [homes].
+  if (doubt) yield finding('note', doubt);
 }

@@ -127,7 +127,9 @@ test('the line for a monitor names failing recoveries, however many other proble
 // After a cold start, a recovery waits for the event `startup` of a node whose ctdbd answers all the while.
 test('a recovery that took longer than the keepalive gives no warning', async () => {
   const risks = await inspectFenceRisks(async (_, args) => {
-    const stdout = args.includes('uptime') ? 'Duration of last recovery/failover: 30.500000 seconds\n' : '';
+    const stdout = args.includes('uptime')
+      ? 'Duration of last recovery/failover: 30.500000 seconds\n'
+      : 'end';
     return { kind: 'exited', code: 0, stdout, stderr: '' };
   });
   assert.deepEqual(runChecks(factsOf({ risks: { ...risks, ...tcp() } })).filter(needsAction), []);

@@ -1,0 +1,63 @@
+/** Which mounts have the files of a share. It asks no cluster file system, because one that hangs would stop this process. */
+import { readlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+export interface Mount {
+  readonly device: string;
+  /** The directory of the file system that it shows: `/`, unless it is a bind mount of a subdirectory. */
+  readonly root: string;
+  readonly point: string;
+  readonly type: string;
+}
+
+const LOCAL_TYPE = /^(ext\d|xfs|btrfs|zfs|tmpfs|overlay)$/;
+// Linux's own limit for one path.
+const MOST_LINKS = 40;
+
+const unescaped = (text: string): string =>
+  text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)));
+
+/** A mount hides the earlier ones at and below its point. */
+const mountAt = (path: string, mounts: readonly Mount[]): Mount | undefined =>
+  mounts.findLast(({ point }) => `${path}/`.startsWith(join(point, '/')));
+
+/** The mounts in the text of proc_pid_mountinfo(5) that no other hides. */
+export function parseMounts(mountinfo: string): Mount[] {
+  const all = [...mountinfo.matchAll(/^\S+ \S+ (\S+) (\S+) (\S+) .*? - (\S+)/gm)].map(
+    ([, device = '', root = '', point = '', type = '']) => ({ device, root, point: unescaped(point), type }),
+  );
+  return all.filter((mount) => mountAt(mount.point, all) === mount);
+}
+
+function targetOf(path: string): string | undefined {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return undefined; // no link, or one that smbd cannot follow either
+  }
+}
+
+/** Like realpath(3), up to the first file system that is not local. */
+function followLinks(path: string, mounts: readonly Mount[]): string {
+  const names = path.split('/');
+  let [reached, links] = ['/', 0];
+  while (names.length > 0 && links < MOST_LINKS) {
+    reached = join(reached, names.shift() ?? '');
+    const mount = mountAt(reached, mounts);
+    if (mount !== undefined && mount.point !== '/' && !LOCAL_TYPE.test(mount.type)) break;
+    const target = targetOf(reached);
+    if (target === undefined) continue;
+    links += 1;
+    reached = target.startsWith('/') ? '/' : dirname(reached);
+    names.unshift(...target.split('/'));
+  }
+  return join(reached, ...names);
+}
+
+/** The mount that has this absolute path of smb.conf, and those below it. A variable such as `%U` stands for any name. */
+export function mountsOf(path: string, mounts: readonly Mount[]): Mount[] {
+  const [, fixed = path, start = ''] = /^([^%]*\/)([^%/]*)%/.exec(path) ?? [];
+  const directory = followLinks(fixed, mounts);
+  const own = mountAt(directory, mounts);
+  return mounts.filter((mount) => mount === own || mount.point.startsWith(join(directory, '/') + start));
+}

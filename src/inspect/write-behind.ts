@@ -1,0 +1,112 @@
+/** The shares on a mount of GlusterFS that caches writes. This asks the storage, so it is only for a command that a person runs. */
+import { readFile } from 'node:fs/promises';
+import type { RunCommand } from '../base/command.ts';
+import { type Diagnostic, paste } from '../base/diagnostic.ts';
+import { errorText } from '../base/errors.ts';
+import { quote } from '../base/quote.ts';
+import { shellWord } from '../base/shell-word.ts';
+import { outputOf } from '../ctdb/tool/run.ts';
+import { type Mount, mountsOf, parseMounts } from './mounts.ts';
+import { namesOf, readShares } from './shares.ts';
+
+export interface WriteBehind {
+  readonly caching: readonly { readonly share: string; readonly volume: string }[];
+  /** Why there may be more. */
+  readonly unknown?: string | undefined;
+}
+
+/** With neither, write-behind is off. */
+interface Cache {
+  readonly volume?: string;
+  readonly unknown?: string;
+}
+
+export const WRITE_BEHIND_ID = 'samba-gluster-cache';
+
+const TIMEOUT_MS = 3_000;
+
+// The client's graph has `volume NAME-write-behind`, and its type in the next line. With many bricks, the whole is too long.
+const VOLFILE_PROGRAM = `$1 == "volume" { name = $2 }
+$2 == "performance/write-behind" { print name }
+END { exit name == "" }`;
+
+/** Another process reads: while the storage is out of reach, not even SIGKILL ends its wait. */
+async function readCache(
+  { device, point }: Mount,
+  mounts: readonly Mount[],
+  run: RunCommand,
+): Promise<Cache> {
+  const whole = mounts.find((one) => one.device === device && one.root === '/');
+  if (whole === undefined) return { unknown: `${quote(point)} is a bind mount of a part of its volume` };
+  const volfile = `${whole.point}/.meta/graphs/active/volfile`;
+  const outcome = await run('awk', [VOLFILE_PROGRAM, volfile], TIMEOUT_MS);
+  if (outcome.kind === 'timeout') return { unknown: `${quote(whole.point)} does not answer` };
+  const name = outputOf(outcome);
+  if (name === undefined) return { unknown: `cannot read ${quote(volfile)}` };
+  return name === '' ? {} : { volume: name.replace(/-write-behind$/, '') };
+}
+
+export async function inspectWriteBehind(
+  run: RunCommand,
+  mountinfo = '/proc/self/mountinfo',
+): Promise<WriteBehind> {
+  let mounts: Mount[];
+  try {
+    mounts = parseMounts(await readFile(mountinfo, 'utf8'));
+  } catch (error) {
+    return { caching: [], unknown: errorText(error) };
+  }
+  const gluster = mounts.filter(({ type }) => type === 'fuse.glusterfs');
+  if (gluster.length === 0) return { caching: [] };
+  const [shares, caches] = await Promise.all([
+    readShares(run, 'path =|sync always|strict sync'),
+    Promise.all(gluster.map(async (mount) => ({ mount, ...(await readCache(mount, mounts, run)) }))),
+  ]);
+  // Without such a mount, the shares do not matter.
+  const doubtful = caches.filter(({ volume, unknown }) => (volume ?? unknown) !== undefined);
+  if (doubtful.length === 0) return { caching: [] };
+  if (typeof shares === 'string') return { caching: [], unknown: shares };
+
+  const found = shares.flatMap(({ share, modules, valueOf }): (Cache & { share: string })[] => {
+    const path = valueOf('path') ?? '';
+    const hasMount = path !== '' && !modules.some((one) => /^(glusterfs|ceph|ceph_new)$/.test(one));
+    const isSynced = valueOf('sync always') === 'Yes' && valueOf('strict sync') !== 'No';
+    if (share === 'global' || !hasMount || isSynced) return [];
+    if (!path.startsWith('/')) return [{ share, unknown: `the path of [${share}] is ${quote(path)}` }];
+    const used = mountsOf(path, mounts);
+    return doubtful.filter(({ mount }) => used.includes(mount)).map((cache) => ({ share, ...cache }));
+  });
+  return {
+    caching: found.flatMap(({ share, volume }) => (volume === undefined ? [] : { share, volume })),
+    unknown: found.find(({ unknown }) => unknown !== undefined)?.unknown,
+  };
+}
+
+/** What `check` and `join` say of it. `accepted` is the value of `accept_warnings` in the file at `configPath`. */
+export function explainWriteBehind(
+  { caching, unknown }: WriteBehind,
+  configPath: string,
+  accepted: readonly string[],
+): { risk: Diagnostic | false; doubt: Diagnostic | false } {
+  const volumes = new Set(caching.map(({ volume }) => shellWord(volume)));
+  return {
+    risk: caching.length > 0 && {
+      id: WRITE_BEHIND_ID,
+      message: `acknowledged writes to ${namesOf(caching)} wait in GlusterFS's write-behind cache, and are lost if this node dies or is cut off from the storage`,
+      remedy: [
+        'on a server of GlusterFS, run',
+        [...volumes].map((volume) => paste(`gluster volume set ${volume} performance.write-behind off`)),
+        `or, to keep the cache at that risk, set in ${configPath}:`,
+        paste(`accept_warnings = ${[...accepted, WRITE_BEHIND_ID].join(', ')}`),
+      ],
+    },
+    doubt: unknown !== undefined && {
+      id: 'samba-unknown',
+      message: `cannot find out whether writes to a share wait in GlusterFS's write-behind cache: ${unknown}`,
+      remedy: [
+        'on a server of GlusterFS, this has to print off for the volume of each share:',
+        paste('gluster volume get VOLUME performance.write-behind'),
+      ],
+    },
+  };
+}
