@@ -1,36 +1,41 @@
 // What docs/storage.md asks of GlusterFS is enough, and each part of it is needed.
 import assert from 'node:assert/strict';
 import { pageBlock } from '../support/page-blocks.ts';
-import { ON_GLUSTER, serveVolume, untilMountFails } from './support/gluster.ts';
-import { followerIsCutOff, stopped } from './support/scripts.ts';
+import {
+  DISPERSED,
+  manualSettings,
+  onGluster,
+  playOnOther,
+  serveVolume,
+  untilMountFails,
+  WITHOUT_MOUNT,
+} from './support/gluster.ts';
+import { followerIsCutOff } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
 
-const FAULTS = {
-  'a follower loses nodes and storage, with the volume mounted': {
+const CACHES = {
+  'with the volume mounted': {
     setting: 'performance.write-behind',
     // smbd looks at the share's root before each write, which blocks in a cut once the kernel's attributes have expired.
     // With the default of 1 s, it is chance whether any write is acknowledged after the cut.
     volumeOf: ({ other }) => ({
       editMount: (line, node) => (node === other ? line.replace('defaults', 'attribute-timeout=600') : line),
     }),
-    scriptOf: (trial) => ({
-      ...followerIsCutOff(trial, 'nodes', 'etcd'),
-      // After a shorter cut, the mount would still write its cache back.
-      lasts: async () => {
-        await trial.untilTakenOver([trial.other]);
-        await untilMountFails(trial.other);
-      },
-    }),
   },
-  'a follower is stopped, with vfs_glusterfs on a dispersed volume': {
+  'with vfs_glusterfs on a dispersed volume': {
     setting: 'disperse.eager-lock',
-    volumeOf: () => ({
-      layout: 'disperse 3 redundancy 1',
-      share: ['path = /', 'vfs objects = glusterfs', 'glusterfs:volume = vol'],
-    }),
-    scriptOf: (trial) => stopped(trial, trial.other),
+    volumeOf: () => ({ layout: DISPERSED, share: WITHOUT_MOUNT }),
   },
 };
+
+const losesStorage = (trial) => ({
+  ...followerIsCutOff(trial, 'nodes', 'etcd'),
+  // After a shorter cut, Gluster's client would still write its cache back.
+  lasts: async () => {
+    await trial.untilTakenOver([trial.other]);
+    await untilMountFails(trial.other);
+  },
+});
 
 const MISTAKES = {
   'each node mounts from its own address': {
@@ -50,7 +55,7 @@ async function proveOpenFile({ clientMachine, publicAddresses: [address] }) {
   return stdout.match(/NT_STATUS_\w+/g) ?? [];
 }
 
-stage('on GlusterFS', ON_GLUSTER, (scene) => {
+stage('on GlusterFS', onGluster('bookworm'), (scene) => {
   scene("the guide's proof of an open file passes", async ({ ctdb }) => {
     await serveVolume(ctdb);
     assert.deepEqual(await proveOpenFile(ctdb), Array(2).fill('NT_STATUS_SHARING_VIOLATION'));
@@ -63,26 +68,20 @@ stage('on GlusterFS', ON_GLUSTER, (scene) => {
       assert.deepEqual(await proveOpenFile(ctdb), ['NT_STATUS_NO_SUCH_FILE']);
     });
 
-  for (const [name, { setting, volumeOf, scriptOf }] of Object.entries(FAULTS)) {
-    const playOn = async (trial, play, tolerated) => {
-      const { other, leader } = trial;
-      // A rival can make Gluster write a file back, so some files have none.
-      const plans = [...trial.plansOf(other, leader), ...trial.plansOf(other)];
-      const { outcomes } = await play({ ...scriptOf(trial), plans, tolerated });
-      // A session that lives on proves nothing: it writes its cache back later.
-      for (const { witness } of outcomes.filter(({ witness }) => witness.address === other.address))
-        assert.notEqual(witness.endedMs, undefined, `the session of ${witness.name} lives on`);
-      return outcomes;
-    };
+  for (const [name, { setting, volumeOf }] of Object.entries(CACHES)) {
+    const when = `when a follower loses nodes and storage, ${name}`;
 
-    scene(`no record is lost when ${name}`, async (trial, play) => {
+    scene(`no record is lost ${when}`, async (trial, play) => {
       await serveVolume(trial.ctdb, volumeOf(trial));
-      await playOn(trial, play);
+      await playOnOther(trial, play, losesStorage(trial));
     });
 
-    scene(`records are lost with the default of ${setting} when ${name}`, async (trial, play) => {
-      await serveVolume(trial.ctdb, { ...volumeOf(trial), without: setting });
-      const outcomes = await playOn(trial, play, ['records lost']);
+    scene(`records are lost with the default of ${setting} ${when}`, async (trial, play) => {
+      await serveVolume(trial.ctdb, { ...volumeOf(trial), settings: manualSettings(setting) });
+      const outcomes = await playOnOther(trial, play, {
+        ...losesStorage(trial),
+        tolerated: ['records lost'],
+      });
       assert.ok(outcomes.some(({ lost }) => lost > 0));
     });
   }

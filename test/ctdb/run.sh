@@ -45,7 +45,8 @@ roots_of() {
     if grep -qzE "/stage\.ts.*$release" "$@"; then echo "$release-smbd"; fi
   done
   if [[ $* == *fence-ceph* ]]; then echo bookworm-ceph; fi
-  if [[ $* == *gluster.test* ]]; then echo bookworm-gluster; fi
+  if [[ $* == *gluster*.test* ]]; then echo bookworm-gluster; fi
+  if [[ $* == *gluster-defaults* ]]; then echo trixie-gluster; fi
 }
 
 what=${1:?test, compare, soak or cost}

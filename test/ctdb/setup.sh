@@ -3,10 +3,10 @@
 # Debian release under .cache/ctdb/, with that release's ctdb in it; bookworm's also has what the helper in Python
 # needs. Does only what is missing. Needs root: CTDB does.
 #
-# Usage: test/ctdb/setup.sh [--no-build] [CODENAME[-smbd]…] [bookworm-ceph] [bookworm-gluster]
+# Usage: test/ctdb/setup.sh [--no-build] [CODENAME[-smbd]…] [bookworm-ceph] [CODENAME-gluster…]
 #   -smbd             a root that also has Samba's file server, as bookworm's always does
 #   bookworm-ceph     a copy of bookworm's root with Ceph, and Samba's module for it
-#   bookworm-gluster  the same with GlusterFS
+#   -gluster          the same with GlusterFS, for bookworm or trixie
 set -euo pipefail
 
 . "$(dirname "${BASH_SOURCE[0]}")/../env.sh"
@@ -51,17 +51,21 @@ make_root() {
 }
 
 # The packages of a file system are only unpacked, because their scripts would set up services.
-# Usage: make_storage_root NAME PACKAGE…
+# Usage: make_storage_root CODENAME-NAME PACKAGE…
 make_storage_root() {
-  local root=$cache/ctdb/bookworm-$1 state=$cache/ctdb/apt-$1 deb
+  local codename=${1%-*} root=$cache/ctdb/$1 state=$cache/ctdb/apt-$1 base=bookworm keyring='' deb
   if [ -e "$root/.complete" ]; then return; fi
-  keyring='' make_root bookworm
-  say "making a root with $1 in ${root#"$checkout"/}"
+  make_root bookworm
+  if [ "$codename" != bookworm ]; then
+    base=$codename-smbd
+    make_root "$base"
+  fi
+  say "making a root with ${1#*-} in ${root#"$checkout"/}"
   rm -rf "$root.new" "${root:?}"
-  cp -a "$cache/ctdb/bookworm" "$root.new"
-  fetch_release_lists "$state" bookworm
+  cp -a "$cache/ctdb/$base" "$root.new"
+  fetch_release_lists "$state" "$codename"
   quietly private_apt "$state" apt-get -o Dir::State::status="$root.new/var/lib/dpkg/status" install --download-only --yes \
-    --no-install-recommends "${@:2}" samba-vfs-modules
+    --no-install-recommends "${@:2}"
   # Unlike `dpkg -x`, this keeps the links from /lib and /bin into /usr.
   for deb in "$state"/archives/*.deb; do dpkg-deb --fsys-tarfile "$deb" | tar -x --keep-directory-symlink -C "$root.new"; done
   # systemd would make this link. Without it, Samba's fileid silently keeps the device numbers.
@@ -74,8 +78,9 @@ mkdir -p "$cache/ctdb"
 keyring=
 for release in "${releases[@]}"; do
   case $release in
-    bookworm-ceph) make_storage_root ceph ceph-mon ceph-osd ceph-mds python3-cephfs ;;
-    bookworm-gluster) make_storage_root gluster glusterfs-server ;;
+    bookworm-ceph) make_storage_root "$release" ceph-mon ceph-osd ceph-mds python3-cephfs samba-vfs-modules ;;
+    bookworm-gluster) make_storage_root "$release" glusterfs-server samba-vfs-modules ;;
+    trixie-gluster) make_storage_root "$release" glusterfs-server samba-vfs-glusterfs ;;
     *) make_root "$release" ;;
   esac
 done

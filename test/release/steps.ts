@@ -11,7 +11,7 @@ export const SETUPS = {
   binary: `rm -f dist/ctdb_etcd_lock && ${WITH_TESTING} test/setup.sh --prometheus`,
   ctdb: 'test/ctdb/setup.sh bullseye{,-smbd} bookworm trixie{,-smbd} forky{,-smbd}',
   ceph: 'test/ctdb/setup.sh bookworm-ceph',
-  gluster: 'test/ctdb/setup.sh bookworm-gluster',
+  gluster: 'test/ctdb/setup.sh {bookworm,trixie}-gluster',
   systemd: 'test/systemd/setup.sh',
   deb: 'rm -f dist/ctdb-etcd-lock* && npm run package -- --no-build --deb',
   packages: 'test/package/setup.sh',
@@ -150,6 +150,7 @@ export function stepsOf(paths) {
       'sick-node-4.22': { lane: 'alone' },
       'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
       gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
+      'gluster-defaults': { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
     },
   );
 

@@ -7,7 +7,9 @@ import { pageBlock } from '../../support/page-blocks.ts';
 import { runChecked } from '../../support/processes.ts';
 import { waitFor } from '../../support/wait.ts';
 
-const ROOT = fileURLToPath(new URL('../../../.cache/ctdb/bookworm-gluster', import.meta.url));
+/** The lines of a share that smbd opens through libgfapi. */
+export const WITHOUT_MOUNT = ['path = /', 'vfs objects = glusterfs', 'glusterfs:volume = vol'];
+export const DISPERSED = 'disperse 3 redundancy 1';
 
 // Gluster's own limit for a command is 120 s.
 const LIMIT_MS = 150_000;
@@ -45,8 +47,8 @@ async function configureSamba({ nodes, shared }) {
 }
 
 /** The options of a stage whose nodes are Gluster's servers. Each scene begins with `serveVolume`. */
-export const ON_GLUSTER = {
-  root: ROOT,
+export const onGluster = (release) => ({
+  root: fileURLToPath(new URL(`../../../.cache/ctdb/${release}-gluster`, import.meta.url)),
   prepare: async (ctdb) => {
     const [first, ...others] = ctdb.nodes;
     await configureSamba(ctdb);
@@ -59,23 +61,29 @@ export const ON_GLUSTER = {
     };
     ctdb.storage = { put: copy('/shared/data', '/srv/files'), get: copy('/srv/files', '/shared/data') };
   },
-};
+});
+
+/** The commands for the manual's settings, but for that named `without`. */
+export const manualSettings = (without) => [
+  // With the default of 42 s, the other nodes' clients come close to their own timeout.
+  'gluster volume set vol network.ping-timeout 10',
+  ...pageBlock('sh gluster-settings')
+    .split('\n')
+    .filter((line) => !line.split(' ').includes(without)),
+];
 
 /**
  * Puts the share on a new volume, in place of the last one.
  * @param layout as `gluster volume create` takes it
- * @param without a setting of the manual that is left out
+ * @param settings the commands that change its defaults
  * @param editMount changes the manual's commands for the mount; gets them and the node
  * @param share more lines for the share's section
  */
 export async function serveVolume(
   ctdb,
-  { layout = 'replica 3', without, editMount = (text) => text, share = [] } = {},
+  { layout = 'replica 3', settings = manualSettings(), editMount = (text) => text, share = [] } = {},
 ) {
   const bricks = ctdb.nodes.map(({ address }) => `${address}:/srv/brick`);
-  const settings = pageBlock('sh gluster-settings')
-    .split('\n')
-    .filter((line) => !line.split(' ').includes(without));
   await untilConnected(ctdb);
   await onAll(ctdb, () => 'if mountpoint -q /srv/files; then umount --lazy /srv/files; fi; : > /etc/fstab');
   await shell(
@@ -83,11 +91,9 @@ export async function serveVolume(
     'if gluster volume info vol; then for step in stop delete; do gluster --mode=script volume $step vol; done; fi',
   );
   await onAll(ctdb, () => 'rm -rf /srv/brick');
-  // With the default ping-timeout of 42 s, the other nodes' clients come close to their own timeout.
   await shell(
     ctdb.node(0),
     `gluster --mode=script volume create vol ${layout} ${bricks.join(' ')} force
-    gluster volume set vol network.ping-timeout 10
     ${settings.join('\n')}
     gluster volume start vol`,
   );
@@ -100,4 +106,16 @@ export async function serveVolume(
 export async function untilMountFails(node) {
   const { stderr } = await node.run('touch', ['/srv/files/probe'], LIMIT_MS);
   assert.match(stderr, /not connected|Read-only/);
+}
+
+/** Plays a fault of `trial.other`, whose sessions have to end by it. Resolves to the witnesses' outcomes. */
+export async function playOnOther(trial, play, script) {
+  const { other, leader } = trial;
+  // A rival can make Gluster write a file back, so some files have none.
+  const plans = [...trial.plansOf(other, leader), ...trial.plansOf(other)];
+  const { outcomes } = await play({ ...script, plans });
+  // A session that lives on proves nothing: it writes its cache back later.
+  for (const { witness } of outcomes.filter(({ witness }) => witness.address === other.address))
+    assert.notEqual(witness.endedMs, undefined, `the session of ${witness.name} lives on`);
+  return outcomes;
 }
