@@ -43,12 +43,10 @@ async function verdictsOf(node, pattern = /^samba-/) {
 }
 
 describe("GlusterFS's write-behind", { skip: lacks('sandbox') || NEEDS_FUSE.skip }, () => {
-  test('refuses the first join, also while CTDB runs, after --prepare, and after leave', async () => {
+  test('refuses the first join, also while CTDB runs, and after --prepare', async () => {
     using node = await nodeOnGluster();
     for (const options of ['', '--prepare', '--dry-run']) await assertRefused(node, options);
     await node.run(`${OFF}; ${node.join} --prepare; ${ON}; echo /lock >/run/reclock`);
-    await assertRefused(node);
-    await node.run(`rm /run/reclock; ${OFF}; ${node.join}; ctdb_etcd_lock leave --force; ${ON}`);
     await assertRefused(node);
   });
 
@@ -60,10 +58,13 @@ describe("GlusterFS's write-behind", { skip: lacks('sandbox') || NEEDS_FUSE.skip
       new RegExp(`^accept_warnings = version-bug, ${ID}$`, 'm'),
     );
     assert.deepEqual(await verdictsOf(node), [`note ${ID}`]);
-    assert.equal(await node.run('ctdb_etcd_lock leave --force >&2; cat /etc/ctdb/etcd'), `accept_warnings = ${ID}\n`);
+    assert.equal(
+      await node.run('ctdb_etcd_lock leave --force >&2; cat /etc/ctdb/etcd'),
+      `accept_warnings = ${ID}\n`,
+    );
   });
 
-  test('is not looked for by the join of a node that has joined, whatever it has lost', async () => {
+  test('is not looked for by the join of a node that has joined, whatever it has lost, until it leaves', async () => {
     using node = await nodeOnGluster(ROLES['without a member']);
     await node.run(`${OFF}; ${node.join}; ${ON}; cp -a /etc/ctdb-etcd /etc/ctdb /run`);
     for (const loss of [
@@ -80,7 +81,8 @@ describe("GlusterFS's write-behind", { skip: lacks('sandbox') || NEEDS_FUSE.skip
     }
     await node.run(`rm -r ${node.site.directory}/*`);
     await node.site.init(...ROLES['without a member']);
-    await node.run(node.join);
+    await node.run(`${node.join}; ctdb_etcd_lock leave --force`);
+    await assertRefused(node);
   });
 
   test('does not matter on a machine without CTDB', async () => {
