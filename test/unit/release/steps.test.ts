@@ -52,7 +52,7 @@ void describe('the steps of a release', () => {
   });
 
   test('are voided by a page only if they read or install it, and by a test only if they run it', () => {
-    const withoutGluster = STEPS.filter(({ name }) => name !== 'ctdb/gluster');
+    const withoutGluster = STEPS.filter(({ name }) => !name.startsWith('ctdb/gluster'));
     assert.deepEqual(voidedBy('README.md', withoutGluster), [
       'tests',
       'check',
