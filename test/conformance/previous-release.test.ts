@@ -197,22 +197,19 @@ void describe(`release ${PREVIOUS.version} and this one`, { skip: PREVIOUS.lacki
   });
 
   test('no identifier of a message has gone', async () => {
-    const { GUIDE_IDS } = await importPrevious('test/support/failure-guide.ts');
-    // It gives this one only beside a node of 1.3.0.
-    const ids = GUIDE_IDS.filter((id) => id !== 'handover-role');
+    const { GUIDE_IDS: ids } = await importPrevious('test/support/failure-guide.ts');
     assertNoneGone(namedIn(codeOf('src/**/*.ts', PREVIOUS.tree), ids), namedIn(codeOf('src/**/*.ts'), ids));
   });
 
   test("the fences read each other's notes", async () => {
     const old = await importPrevious('src/ctdb/socket/replies.ts');
-    const handover = { kind: 'handover', from: 0, to: [1] };
-    for (const [note, oldNote = note] of [
-      [{ kind: 'standing', pnn: 0, standing: 'inactive', for: [2] }],
-      [{ kind: 'reset', pnn: 0, rank: 1, agoMs: 500 }],
-      [handover, { ...handover, off: [-1], timeoutMs: 0 }],
+    for (const note of [
+      { kind: 'standing', pnn: 0, standing: 'inactive', for: [2] },
+      { kind: 'reset', pnn: 0, rank: 1, agoMs: 500 },
+      { kind: 'handover', from: 0, to: [1] },
     ]) {
-      assert.deepEqual(old.noteOf(Buffer.from(textOfNote(note))), oldNote);
-      assert.partialDeepStrictEqual(noteOf(Buffer.from(old.textOfNote(oldNote))), note);
+      assert.deepEqual(old.noteOf(Buffer.from(textOfNote(note))), note);
+      assert.partialDeepStrictEqual(noteOf(Buffer.from(old.textOfNote(note))), note);
     }
   });
 });

@@ -65,15 +65,11 @@ export function vnnMapOf(data: Buffer): Pick<DaemonState, 'generation' | 'isReco
   };
 }
 
-// The previous release knows `inactive` only by this name.
+// A note has this name for `inactive`, and the previous release refuses any other.
 const INACTIVE = 'stopped';
 
-// The previous release refuses a handover without these fields, and ignores one whose `off` is empty. No node has this number.
-const HANDOVER_FIELDS = { off: [-1], timeoutMs: 0 };
-
 export function textOfNote(note: Note): string {
-  const whole = note.kind === 'handover' ? { ...note, ...HANDOVER_FIELDS } : note;
-  return JSON.stringify(whole, (_, value: unknown) => (value === 'inactive' ? INACTIVE : value));
+  return JSON.stringify(note, (_, value: unknown) => (value === 'inactive' ? INACTIVE : value));
 }
 
 /** Undefined for a kind of note that a later release has added. */
