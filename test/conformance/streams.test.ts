@@ -113,10 +113,18 @@ void describe('stdout and stderr', () => {
     assert.deepEqual([await answer('status'), await answer()], ['', '3']);
   });
 
+  test('on a terminal and without an argument, the program prints its help, and takes no lock', async () => {
+    await using bench = await LockBench.make(cluster);
+    assert.deepEqual(
+      await runOnTerminal([], bench.environment, ''),
+      await runOnTerminal(['--help'], bench.environment, ''),
+    );
+  });
+
   test('on a terminal the helper says what its 0 means, and Ctrl-C ends it', async () => {
     // The lease outlasts the test, so only a release frees the lock.
     await using bench = await LockBench.make(cluster, { lock_ttl: 300 });
-    await runOnTerminal([], bench.environment, async (seen) => {
+    await runOnTerminal(['-c', bench.configFile], bench.environment, async (seen) => {
       await seen(/Ctrl-C \[info-took\]\s+0\s+.*\[info-took\]/);
       return '\u0003';
     });
