@@ -237,6 +237,24 @@ test('a second run at the same time is refused', async () => {
   assert.equal((await init(directory)).status, 0);
 });
 
+for (const [what, setUp, directory, cause] of [
+  ['may not be made', 'chmod 500 .', 'keys', /permission denied/],
+  ['may not be written', 'mkdir -m 500 keys', 'keys', /permission denied/],
+  ['is in a working directory that was deleted', 'rmdir "$PWD"', 'keys', /working directory/],
+  ['is a link to nothing', 'ln -s nowhere keys', 'keys', /link to nothing/],
+  ['is behind a link to nothing', 'ln -s nowhere keys', 'keys/new', /link to nothing/],
+  ['is below a file', 'touch keys', 'keys/new', /not a directory/],
+])
+  test(`a directory that ${what} is named with the cause`, async () => {
+    const confined = process.getuid() === 0 ? 'setpriv --bounding-set -dac_override' : '';
+    const script = `${setUp}; exec ${confined} "$0" init --name FILES --out ${directory} a=10.0.0.1`;
+    const cwd = await temporaryDirectory('init');
+    const { status, stderr } = await run('bash', ['-ec', script, helperProgram()], { cwd });
+    assert.equal(status, 2, stderr);
+    assert.match(stderr, /"keys.*\[setup-file\]/);
+    assert.match(stderr, cause);
+  });
+
 test('a CA from a clock that was ahead is not kept', async () => {
   const words = ['init', '--name', 'FILES', '--out', `${out}.ahead`, ...NODES];
   await runChecked('faketime', ['--exclude-monotonic', '1 year', helperProgram(), ...words]);

@@ -1,10 +1,9 @@
 /** `init`: makes a CA and a bundle for each node. It writes only into its directory, and contacts no machine. */
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { paste } from '../../base/diagnostic.ts';
 import { errorText, SetupError, systemReason } from '../../base/errors.ts';
 import { clusterIdText } from '../../base/ids.ts';
@@ -24,6 +23,7 @@ import { expiryOf, formatBundle, formatCluster, readCluster } from '../../bundle
 import { formatFields } from '../../cli/layout.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
 import { makeDirectory, onPath, writeAtomically } from '../../setup/files.ts';
+import { statIfPresent } from '../../setup/plan.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import {
   CA_REQUEST,
@@ -44,9 +44,10 @@ const LARGEST_CA_BYTES = 65_536;
 export async function run(args: Args<'init'>, context: CommandContext): Promise<CommandStatus> {
   const directory = args.options.out;
   const nowMs = context.clock.wallNow();
+  requireWorkingDirectory(directory);
   // Bad arguments create no directory.
   clusterOf(args, (await readEarlierRun(directory, nowMs)).cluster);
-  await makeDirectory(directory, 0o700);
+  await onPath(directory, () => makeDirectory(directory, 0o700));
   using untilEnd = new DisposableStack();
   untilEnd.use(await lockDirectory(directory));
 
@@ -84,6 +85,16 @@ export async function run(args: Args<'init'>, context: CommandContext): Promise<
   return 0;
 }
 
+/** The kernel would only say that a relative path does not exist. */
+function requireWorkingDirectory(directory: string): void {
+  try {
+    resolve(directory);
+  } catch (error) {
+    const message = `${quote(directory)}: the working directory is gone (${systemReason(error).code})`;
+    throw new SetupError('setup-file', message, 'change into another one, and repeat the command');
+  }
+}
+
 /**
  * Keeps a second `init` on this machine out of the directory. The lock is an abstract socket: it ends with the process,
  * and needs nothing of the file system.
@@ -103,7 +114,7 @@ async function readEarlierRun(
   directory: string,
   nowMs: number,
 ): Promise<{ ca?: string; cluster?: Cluster | undefined }> {
-  const names = existsSync(directory) ? await onPath(directory, () => readdir(directory)) : [];
+  const names = (await statIfPresent(directory)) ? await onPath(directory, () => readdir(directory)) : [];
   const hasCluster = names.some((name) => name === CLUSTER_FILE || name.endsWith('.bundle'));
   if (!hasCluster && !names.includes(CA_FILE)) return {};
   const cluster = hasCluster ? await readCluster(join(directory, CLUSTER_FILE)) : undefined;
