@@ -27,4 +27,11 @@ export function describeNodesDown(nodes: readonly NodeStatus[], known?: readonly
 export const ONCE_ETCD_WORKS = 'once check can read the lock on all nodes';
 export const WITH_ALL_STOPPED = `${ONCE_ETCD_WORKS}, and with CTDB stopped on all`;
 
+/**
+ * Leads each advice that could bring the sides of a split brain together. CTDB then keeps the passwords of the side that has
+ * written more often, so they need a backup first.
+ */
+export const FOLLOW_SPLIT_BRAIN = 'follow "Split brain" in the manual';
+export const UNLESS_SPLIT = `after a split brain, ${FOLLOW_SPLIT_BRAIN}; otherwise`;
+
 export const DISABLE_CTDB = paste('systemctl disable --now ctdb');

@@ -17,7 +17,7 @@ LOOPBACK.addAddress('::1', 'ipv6');
 LOOPBACK.addAddress('::', 'ipv6');
 
 const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
-const isLoopback = (address: string): boolean => LOOPBACK.check(address, familyOf(address));
+export const isLoopback = (address: string): boolean => LOOPBACK.check(address, familyOf(address));
 
 /** True when all endpoints lead to loopback addresses, whatever they are called. */
 async function areLoopback(endpoints: readonly Endpoint[]): Promise<boolean> {

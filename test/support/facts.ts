@@ -20,7 +20,7 @@ export function healthyFacts() {
     return {
       endpoint: `etcd${id}:2379`,
       address: { host: `etcd${id}`, port: 2379, secure: false },
-      resolved: [],
+      resolved: [`127.0.0.${id}`],
       token: { ttlMs: undefined },
       authenticationMs: 70,
       roundTripMs: 1,

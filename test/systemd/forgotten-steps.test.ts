@@ -86,6 +86,18 @@ describe('check names the step that was forgotten', { skip: RELEASE_1_2.lacking 
     await assertWell(t);
   });
 
+  test('the same order of the nodes', async (t) => {
+    await fs3.run(
+      'systemctl stop ctdb; cp /etc/ctdb/nodes .; tac nodes >/etc/ctdb/nodes; systemctl start ctdb',
+    );
+    const remedy = await fs3.until('ctdb_etcd_lock check --json 2>/dev/null | grep -o ".*same order.*"');
+    t.diagnostic((await fs1.try('ctdb_etcd_lock check --brief')).output);
+    t.diagnostic((await fs3.try('ctdb_etcd_lock check --brief')).output);
+    assert.match(remedy, /restart CTDB/);
+    await fs3.run('cp nodes /etc/ctdb; systemctl restart ctdb');
+    await assertWell(t);
+  });
+
   test('ctdb reloadnodes, also when the new node has started', async (t) => {
     fs4 = await site.install(4);
     await site.init(`ctdb_etcd_lock init --out files ${listOf(4).join(' ')}`);

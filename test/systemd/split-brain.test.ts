@@ -50,6 +50,10 @@ async function changeOnBothSides(user, serving, stopped) {
 /** The page's steps. They include a start, a backup and a restore only if the page has them. */
 async function followPage(user, serving, stoppedSide, giveOneLock) {
   await on(stoppedSide, 'systemctl stop ctdb');
+  for (const node of stoppedSide) {
+    const { results } = JSON.parse((await node.try('ctdb_etcd_lock check --json 2>/dev/null')).output);
+    assert.match(results.find(({ id }) => id === 'ctdb-dead').remedy, /^after a split brain.*"Split brain"/);
+  }
   const servingSide = site.nodes.filter((node) => !stoppedSide.includes(node));
   if (STEPS.includes('start it there'))
     await Promise.all(servingSide.map((node) => node.until(`systemctl start ctdb; ${SERVES}`)));

@@ -6,7 +6,7 @@ import type { CtdbFacts } from '../../../inspect/ctdb.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import type { HolderRecord } from '../../../lock/holder-record.ts';
 import { nodeName } from '../../node-name.ts';
-import { ONCE_ETCD_WORKS } from '../../nodes-down.ts';
+import { FOLLOW_SPLIT_BRAIN, ONCE_ETCD_WORKS, UNLESS_SPLIT } from '../../nodes-down.ts';
 import { type Finding, type Findings, note, ok, problem, warning } from '../finding.ts';
 import { isFree } from './holder.ts';
 import { addressesInUse, IF_REFUSED, isAlone } from './nodes.ts';
@@ -68,7 +68,7 @@ export function* checkDaemon(facts: Facts): Findings {
     yield warning(
       'ctdb-restart',
       `CTDB is running with ${daemon.lock || 'no cluster lock'}, which is not the ${conf.option} in "${conf.path}"`,
-      `set the same cluster lock on all nodes, and restart CTDB on all together${ctdb.lockString.kind === 'helper' ? `, ${ONCE_ETCD_WORKS}` : ''}`,
+      `${UNLESS_SPLIT} set the same cluster lock on all nodes, and restart CTDB on all together${ctdb.lockString.kind === 'helper' ? `, ${ONCE_ETCD_WORKS}` : ''}`,
     );
 }
 
@@ -77,19 +77,22 @@ function notRunning({ conf, service, lockString }: CtdbFacts, isLockFree: boolea
   const state = `not running on this node${isLockFree ? ', and nobody holds the lock that it names' : ''}`;
   if (lockString.kind === 'helper' && isFromPacemaker(conf))
     return (isLockFree ? problem : warning)('ctdb-dead', `CTDB is managed by Pacemaker and ${state}`, [
-      'see',
+      `${UNLESS_SPLIT} see`,
       paste('crm_mon -1rf'),
       "if a start has failed, repair what CTDB's log names, then run with the name of CTDB's resource:",
       paste('crm_resource --cleanup --resource NAME'),
     ]);
   if (service === undefined || lockString.kind !== 'helper' || service.untriedForMs < JUST_SET_UP_MS)
     return note('ctdb-stopped', 'CTDB is not running on this node');
+  const condition = isLockFree
+    ? `after a split brain, or if ctdb getreclock on another node shows another lock string, ${FOLLOW_SPLIT_BRAIN} (only a node that has never served with its own string can just take the other one); otherwise`
+    : UNLESS_SPLIT;
   return (service.isWanted && isLockFree ? problem : warning)(
     'ctdb-dead',
     `CTDB is ${service.isWanted ? 'enabled and ' : ''}${state}`,
     [
-      `${isLockFree ? 'if CTDB runs on another node, first make the cluster lock here the same as ctdb getreclock there; ' : ''}start it, and if it fails or waits, see its log, whether the storage is mounted, and`,
-      paste('systemctl status ctdb'),
+      `${condition} start it, and if it fails or waits, see its log, whether the storage is mounted, and`,
+      paste('systemctl status ctdb; systemctl list-jobs'),
     ],
   );
 }
@@ -112,7 +115,7 @@ export function* checkLeader(facts: Facts): Findings {
     yield problem(
       'ctdb-rival',
       `CTDB's leader is ${nodeName({ pnn: leaderWhileFree.pnn }, knownNodes)}, but the lock that this node is set up for is free: the leader uses a different lock (split brain)`,
-      'set hosts, netbios_name, lock_prefix and locks_dir to the same on all nodes; if only the leader had wrong ones, restart CTDB there; if all nodes have new ones, undo that, or restart CTDB on all together',
+      `if the nodes disagree in ctdb leader, ${FOLLOW_SPLIT_BRAIN}; otherwise set hosts, netbios_name, lock_prefix and locks_dir to the same on all nodes; if only the leader had wrong ones, restart CTDB there; if all nodes have new ones, undo that, or restart CTDB on all together`,
     );
   if (leaderWhileFree?.kind === 'none')
     yield problem(
@@ -126,7 +129,11 @@ export function* checkLeader(facts: Facts): Findings {
   if (Math.abs(wallNowMs - Date.parse(holder.record.since)) < ELECTION_MS) return;
   const [cause, remedy] = rivalOf(holder.record, facts);
   const message = `CTDB here has no leader, and the lock is held by ${describeContender(holder, knownNodes)}`;
-  yield problem('ctdb-rival', `${message}: ${cause}`, remedy);
+  yield problem(
+    'ctdb-rival',
+    `${message}: somebody has started that helper by hand, or ${cause}`,
+    `if process ${holder.record.process.pid} there was started by hand, kill it; otherwise ${remedy}`,
+  );
 }
 
 function rivalOf({ addresses, host }: HolderRecord, facts: Facts): [cause: string, remedy: string] {

@@ -1,5 +1,5 @@
-import { isIP } from 'node:net';
 import { formatDuration, formatLatency } from '../../../cli/output.ts';
+import { isLoopback } from '../../../etcd/is-shared.ts';
 import { type Probe, roleOf, SLOW_ROUND_TRIP_MS } from '../../../inspect/endpoint.ts';
 import type { CallFailure } from '../../../inspect/explain.ts';
 import type { Facts } from '../../../inspect/facts.ts';
@@ -67,7 +67,8 @@ function* connection({ endpoint, address, resolved, version, status, roundTripMs
         'check the network, and the load of this node and of the member',
         endpoint,
       );
-  if (!address.secure && isIP(address.host) !== 0 && !/^(127\.|::1$)/.test(address.host))
+  const addresses = resolved.length > 0 ? resolved : [address.host];
+  if (!address.secure && !addresses.every(isLoopback))
     yield note('tls-plain', 'not encrypted: anyone on the network can read and change the lock', endpoint);
 }
 

@@ -4,7 +4,7 @@ import { PROGRAM } from '../../../cli/table.ts';
 import type { CtdbNode } from '../../../ctdb/tool/nodes.ts';
 import type { Facts } from '../../../inspect/facts.ts';
 import { nodeName } from '../../node-name.ts';
-import { DISABLE_CTDB } from '../../nodes-down.ts';
+import { DISABLE_CTDB, ONCE_ETCD_WORKS } from '../../nodes-down.ts';
 import { detail, type Findings, warning } from '../finding.ts';
 import { addressesInUse } from './nodes.ts';
 
@@ -17,6 +17,12 @@ function difference(list: readonly CtdbNode[], base: readonly CtdbNode[], { know
     nodes.length === 0 ? [] : [`${verb} ${nodes.map((node) => nodeName(node, knownNodes)).join(' and ')}`];
   return [...part('has', lackedBy(base, list)), ...part('lacks', lackedBy(list, base))].join(', and ');
 }
+
+const hasSameAddresses = (a: readonly CtdbNode[], b: readonly CtdbNode[]): boolean =>
+  a.length === b.length && a.every(({ address }) => b.some((node) => node.address === address));
+
+// `ctdb reloadnodes` refuses another order. A node finds its persistent databases by its number.
+const REORDER = `all nodes need the same order, and if the cluster has served, the one of that time, or Samba's passwords can be lost: correct the list where it differs, and restart CTDB on a node that runs with another order, ${ONCE_ETCD_WORKS}`;
 
 /** ctdbd reads its list when it starts, and at `ctdb reloadnodes`. */
 export function* checkNodeList(facts: Facts): Findings {
@@ -39,9 +45,11 @@ export function* checkNodeList(facts: Facts): Findings {
     yield warning(
       'ctdb-reload',
       `ctdbd has not read its changed list of nodes: it ${unloaded}`,
-      isRenumbered
-        ? "a running ctdbd cannot change the address of a number: undo the change, because a restart with it can lose Samba's passwords; for a new address, retire the node and add the machine"
-        : 'run ctdb reloadnodes here, once all nodes have the new list',
+      hasSameAddresses(running, listed)
+        ? REORDER
+        : isRenumbered
+          ? "a running ctdbd cannot change the address of a number: undo the change, because a restart with it can lose Samba's passwords; for a new address, retire the node and add the machine"
+          : 'run ctdb reloadnodes here, once all nodes have the new list',
     );
     return;
   }
@@ -53,9 +61,11 @@ export function* checkNodeList(facts: Facts): Findings {
     yield warning(
       'ctdb-nodes-differ',
       `ctdbd on ${nodeName({ pnn }, knownNodes)} ${differs}, unlike this one`,
-      joined?.state === 'joined'
-        ? `run ${PROGRAM} join with the latest bundles on both, then ctdb reloadnodes`
-        : 'give all nodes the same list, then run ctdb reloadnodes',
+      hasSameAddresses(nodes, running)
+        ? REORDER
+        : joined?.state === 'joined'
+          ? `run ${PROGRAM} join with the latest bundles on both, then ctdb reloadnodes`
+          : 'give all nodes the same list, then run ctdb reloadnodes',
     );
   }
 }

@@ -55,6 +55,7 @@ const heldAt = (address) => (facts) => {
   facts.view.contenders[0].record.addresses = [address];
   facts.ctdb.leader = { kind: 'none' };
 };
+const reversed = nodes(0, 1, 2).map(({ pnn, address }) => ({ pnn: 2 - pnn, address }));
 const namesake = (facts) => (facts.hostName = facts.view.contenders[0].record.host);
 
 /** The state, the changes that make it, all that then needs action, and what the first of that says. */
@@ -76,6 +77,8 @@ const ROWS = [
   ['the list cannot be read', [ctdb({ listedNodes: 'unknown' })], 'ctdb-unknown'],
   ['a peer does not show its list', [peerHas('unknown')], 'ctdb-unknown'],
   ['a peer has another node', [peerHas(nodes(0, 1, 2, 3))], 'ctdb-nodes-differ', /node 1 has node 3.* join /],
+  ['a peer has another order', [peerHas(reversed)], 'ctdb-nodes-differ', /^(?!.*reloadnodes).*restart CTDB/],
+  ['the order was changed', [ctdb({ listedNodes: reversed })], 'ctdb-reload', /passwords.*restart CTDB/],
   ['a peer lacks a node', [peerHas(nodes(0, 1))], 'ctdb-nodes-differ', /node 1 lacks node 2/],
   [
     'the lists differ without join',
@@ -94,8 +97,15 @@ const ROWS = [
   ],
   ['an unknown node holds the lock', [heldAt('10.0.0.4')], 'ctdb-rival', /stop CTDB there/],
   ["the holder has this node's host name", [heldAt('10.0.0.2'), namesake], 'ctdb-rival', /run check there/],
-  ['this node holds the lock', [heldAt('10.0.0.1'), top({ hostName: 'new' })], 'ctdb-rival', /CTDB here, /],
+  [
+    'this node holds the lock',
+    [heldAt('10.0.0.1'), top({ hostName: 'new' })],
+    'ctdb-rival',
+    /by hand.*CTDB here, /,
+  ],
   ['the holder refuses this node', [heldAt('10.0.0.2'), alone], 'ctdb-rival ctdb-node-down', /reloadnodes/],
+
+  ['this node reaches no other', [alone], 'ctdb-node-down', /Split brain.* start CTDB/],
 
   ['only prepared', [top({ joined: { state: 'prepared' } })], 'joined-prepared'],
   [
