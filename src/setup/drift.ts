@@ -3,6 +3,7 @@ import type { RunCommand } from '../base/command.ts';
 import type { Advice } from '../base/diagnostic.ts';
 import { asDiagnostic, DiagnosticError } from '../base/errors.ts';
 import type { Environment } from '../ctdb/files/paths.ts';
+import type { Journal } from './journal.ts';
 import { FILES, SERVICE } from './layout.ts';
 import { dataDirectoryOf, type Place } from './member-files.ts';
 import { findRisks } from './member-risks.ts';
@@ -74,11 +75,14 @@ async function compareSecrets(
   { run, env }: Machine,
 ): Promise<Risk[]> {
   const doubts: Risk[] = [];
+  // Once for all backups: without a stored journal, it is inferred from all of them.
+  let journal: Promise<Journal> | undefined;
+  const journalOf = (): Promise<Journal> => (journal ??= findJournal(env));
   const exposedOf = async ({ path }: NodeFile): Promise<string[]> => {
     // `compareContents` has the doubt about a file that cannot be reached.
     if ((await statIfPresent(path).catch(asDiagnostic)) instanceof DiagnosticError) return [];
     const searches = [findExposed(path, user, run)];
-    if (path !== FILES.journal) searches.push(findExposedBackups(path, user, () => findJournal(env)));
+    if (path !== FILES.journal) searches.push(findExposedBackups(path, user, journalOf));
     const noting = (error: unknown): string[] => {
       doubts.push(...doubt('who may read the secrets')(error));
       return [];
