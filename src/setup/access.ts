@@ -7,9 +7,10 @@ import { shellWord } from '../base/shell-word.ts';
 import { hasAcl } from './acl.ts';
 import { resolved } from './files.ts';
 import { FILES, KEY_DIRECTORY, SERVICE } from './layout.ts';
-import { findOtherWith, type Ids, isGroupShared, type MemberUser, NO_WINBIND } from './member-user.ts';
+import { findGroupUsers, findOtherWith, type Ids, type MemberUser, NO_WINBIND } from './member-user.ts';
 import { failureOf } from './must-run.ts';
 import { statIfPresent } from './plan.ts';
+import { ConfinedError } from './risk.ts';
 
 const TIMEOUT_MS = 3_000;
 
@@ -37,9 +38,12 @@ export async function findRefused(
 ): Promise<string | undefined> {
   const words = ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups'] as const;
   const test = ['sh', '-c', REFUSED_SCRIPT, 'sh', ...needs.flat()];
-  const outcome = await run('env', [NO_WINBIND, 'sh', '-c', AS_USER_SCRIPT, ...words, ...test], TIMEOUT_MS);
-  if (outcome.kind !== 'exited' || outcome.code !== 0) throw failureOf(words, outcome);
-  return outcome.stdout === '' ? undefined : outcome.stdout;
+  const command = [NO_WINBIND, 'LC_ALL=C', 'sh', '-c', AS_USER_SCRIPT, ...words, ...test];
+  const outcome = await run('env', command, TIMEOUT_MS);
+  if (outcome.kind === 'exited' && outcome.code === 0) return outcome.stdout || undefined;
+  const failure = failureOf(words, outcome);
+  if (!/Operation not permitted|Permission denied/.test(failure.message)) throw failure;
+  throw new ConfinedError(failure.id, failure.message, "run check in root's own shell for that");
 }
 
 const wayTo = (path: string): string[] => (path === '/' ? [] : [...wayTo(dirname(path)), path]);
@@ -55,14 +59,15 @@ export async function findClosed(
   trustsModes: boolean,
   run: RunCommand,
 ): Promise<string | undefined> {
-  const needs: Need[] = [];
+  if ((await statIfPresent(KEY_DIRECTORY)) === undefined) return undefined;
+  const entering = (directory: string): Need[] => wayTo(directory).map((one) => ['-x', one]);
+  const needs = entering(await resolved(KEY_DIRECTORY));
   for (const [test, path] of [
     ['-r', FILES.ca],
     ['-e', FILES.member],
   ] as const) {
     if ((await statIfPresent(path)) === undefined) continue;
-    const directories = [await resolved(KEY_DIRECTORY), dirname(await resolved(path))].flatMap(wayTo);
-    needs.push(...directories.map((directory) => ['-x', directory] as const), [test, path]);
+    needs.push(...entering(dirname(await resolved(path))), [test, path]);
   }
   const isInTheWay = async ([test, path]: Need): Promise<boolean> => {
     const stats = await statIfPresent(path);
@@ -83,15 +88,22 @@ export async function isPlain(
   run: RunCommand,
 ): Promise<boolean> {
   if ((await resolved(KEY_DIRECTORY)) !== KEY_DIRECTORY || (await hasAcl(run, KEY_DIRECTORY))) return false;
-  if (await isGroupShared(run)) return false;
+  if ((await findGroupUsers(run)).length > 0) return false;
   if ((mode & 0o010) === 0 || gid === 0) return true;
   // As `join` has left it, before the group got a new number. The lack of a name is no proof: winbindd is not asked.
   const isFromJoin = (mode & 0o070) === 0o010 && gid !== (await statIfPresent(FILES.client))?.gid;
   return isFromJoin && gid !== running?.gid && (await findOtherWith(run, 'group', gid)) === undefined;
 }
 
-/** For what `join` does not open. The command for a directory lets in the member, and nobody else. */
-export function obstacleAt(path: string, stats: Stats): Omit<Diagnostic, 'id'> {
+/**
+ * For what `join` does not open. The command for a directory lets in the member, and nobody else.
+ * @param first commands that it needs before it
+ */
+export function obstacleAt(
+  path: string,
+  stats: Stats,
+  first: readonly string[] = [],
+): Omit<Diagnostic, 'id'> {
   const word = shellWord(path);
   if (!stats.isDirectory())
     return {
@@ -107,7 +119,7 @@ export function obstacleAt(path: string, stats: Stats): Omit<Diagnostic, 'id'> {
     message: `the member cannot enter ${path}`,
     remedy: [
       'if the member may read what is open in there, install the package acl, and run',
-      paste(`setfacl ${entries}u:${SERVICE}:x ${word}`),
+      paste([...first, `setfacl ${entries}u:${SERVICE}:x ${word}`].join('; ')),
     ],
   };
 }

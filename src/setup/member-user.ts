@@ -22,6 +22,9 @@ export const hasOldNumbers = ({ uid, gid, running }: MemberUser): boolean =>
 /** For env(1), as in the unit: winbindd can wait for CTDB, and CTDB for the member. */
 export const NO_WINBIND = '_NO_WINBINDD=1';
 
+/** The kernel's overflow number, which owns no file. */
+export const NOBODY = 65_534;
+
 const TIMEOUT_MS = 3_000;
 // getent(1)
 const NOT_FOUND = 2;
@@ -57,12 +60,12 @@ export async function findOtherWith(
 }
 
 /**
- * Whether a site has added users to the member's group.
+ * The users whom a site has added to the member's group. They can read its key, as root can anyway.
  * @throws {SetupError}
  */
-export const isGroupShared = async (run: RunCommand): Promise<boolean> =>
-  ((await findEntry(run, 'group'))?.[3]?.trim().split(',') ?? []).some(
-    (name) => !['', SERVICE].includes(name),
+export const findGroupUsers = async (run: RunCommand): Promise<string[]> =>
+  ((await findEntry(run, 'group'))?.[3]?.trim().split(',') ?? []).filter(
+    (name) => !['', 'root', SERVICE].includes(name),
   );
 
 /**

@@ -1,5 +1,5 @@
 import type { Advice, Diagnostic } from '../base/diagnostic.ts';
-import { asDiagnostic } from '../base/errors.ts';
+import { asDiagnostic, SetupError } from '../base/errors.ts';
 import { PROGRAM } from '../cli/table.ts';
 
 /** What would end the member, keep it or CTDB from starting again, or give a key away. Or why that cannot be told. */
@@ -24,12 +24,14 @@ export const repairable = (message: string, more?: string): Risk => ({
 export const unlessNotRoot = (risk: Risk): Risk =>
   process.getuid?.() === 0 ? risk : { ...risk, remedy: 'run check as root for that', isNote: true };
 
+/** This process lacks a privilege, as root does in CTDB's domain of SELinux. Nothing is wrong with the node. */
+export class ConfinedError extends SetupError {}
+
 /** For `catch`: what could not be found out is a risk too. */
 export const doubt =
   (about: string) =>
-  (error: unknown): Risk[] => [
-    unlessNotRoot({
-      message: `cannot tell ${about}: ${asDiagnostic(error).message}`,
-      remedy: 'fix that, and repeat the command',
-    }),
-  ];
+  (error: unknown): Risk[] => {
+    const message = `cannot tell ${about}: ${asDiagnostic(error).message}`;
+    if (error instanceof ConfinedError) return [{ message, remedy: error.remedy, isNote: true }];
+    return [unlessNotRoot({ message, remedy: 'fix that, and repeat the command' })];
+  };

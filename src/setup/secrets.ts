@@ -1,7 +1,7 @@
 /**
  * Who may read the secrets of `join`. They belong to root, and beside root
  * - the member's group reads member.pem, which has mode 0640 and no ACL,
- * - a group or an ACL of the site may read client.pem, until the CA changes,
+ * - a group or an ACL of the site may read client.pem, until the CA changes. It has no ACL that lets nobody read,
  * - nobody reads the journal, or a backup of a key.
  *
  * `join` brings each file to that rule. `check` warns where the rights show another reader.
@@ -15,16 +15,13 @@ import { hasAcl } from './acl.ts';
 import { onPath, type Rights } from './files.ts';
 import type { Journal } from './journal.ts';
 import { FILES } from './layout.ts';
-import { findOtherWith, findUser, type Ids, type MemberUser } from './member-user.ts';
+import { findOtherWith, findUser, type Ids, type MemberUser, NOBODY } from './member-user.ts';
 import { backupsBeside, backupsOf, readIfPresent, statIfPresent } from './plan.ts';
 import { isCredential } from './whole-files.ts';
 
 export const MEMBER_KEY_MODE = 0o640;
 
 export const IF_STOLEN = 'if others could have read a key, treat it as stolen';
-
-// The kernel's overflow number, which owns no file.
-const NOBODY = 65_534;
 
 /** The rights that client.pem has to get; undefined if it has them. */
 export function clientRightsFor({ uid, gid, mode }: Stats): Rights | undefined {
@@ -101,7 +98,7 @@ const isExposed = (stats: Stats, { uid, gid }: Partial<MemberUser>): boolean =>
   (stats.mode & 0o004) !== 0 ||
   (isGroupReading(stats) && ![0, gid].includes(stats.gid));
 
-const isGroupReading = ({ mode }: Stats): boolean => (mode & 0o040) !== 0;
+export const isGroupReading = ({ mode }: Pick<Stats, 'mode'>): boolean => (mode & 0o040) !== 0;
 
 async function isMemberKeyExposed(
   stats: Stats,

@@ -1,10 +1,11 @@
 /** Whether the member has its user to itself, and gets to its files and its data as that user. */
 import type { RunCommand } from '../base/command.ts';
+import { paste } from '../base/diagnostic.ts';
 import { quote } from '../base/quote.ts';
 import { findClosed, isAllowedByMode, isPlain, obstacleAt } from './access.ts';
 import { FILES, KEY_DIRECTORY, SERVICE } from './layout.ts';
 import { findDataPlace } from './member-data.ts';
-import { findOtherWith, hasOldNumbers, type Ids, type MemberUser } from './member-user.ts';
+import { findGroupUsers, findOtherWith, hasOldNumbers, type Ids, type MemberUser } from './member-user.ts';
 import { findForeignData } from './moved-data.ts';
 import { statIfPresent } from './plan.ts';
 import { RESTART } from './restart.ts';
@@ -28,6 +29,7 @@ export async function findUserRisks(
       : accessRisks(user, { uid, gid }, hasAnswered, run).catch(
           doubt('whether the member can read its files'),
         ),
+    groupRisks(run).catch(doubt(`who is in the group ${SERVICE}`)),
     dataRisks(user, standard, run),
     oldNumberRisks(user, run).catch(doubt("whether another user has the member's old number")),
   ]);
@@ -40,6 +42,21 @@ function lostUserRisk({ uid, gid }: MemberUser): Risk {
     `there is no ${lost.join(' and no ')} ${SERVICE}, so the member cannot start again`,
     `if /etc/passwd and /etc/group come from elsewhere, add ${SERVICE} there`,
   );
+}
+
+/** @throws {SetupError} */
+export async function groupRisks(run: RunCommand): Promise<Risk[]> {
+  const users = await findGroupUsers(run);
+  if (users.length === 0) return [];
+  return [
+    {
+      message: `the group ${SERVICE} reads ${FILES.member}, and has other users: ${users.map(quote).join(', ')}`,
+      remedy: [
+        `${IF_STOLEN}; empty the group, and then end all processes of those users, because a process keeps its groups; for a local group, run`,
+        paste(`gpasswd --members '' ${SERVICE}`),
+      ],
+    },
+  ];
 }
 
 /** @param next the numbers of the member's next start */

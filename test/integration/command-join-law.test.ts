@@ -117,29 +117,32 @@ describe('nobody but the member can read more after join', { skip: lacks('sandbo
             (line) => !PUBLIC.test(line) && (site.isRenumbered || !line.startsWith('successor')),
           );
         const before = await ask();
+        const gained = async () => (await ask()).filter((line) => !before.includes(line));
         const asRunning = AS_MEMBER.replace('regid=ctdb-etcd', site.isRenumbered ? 'regid=other' : '$&');
         const doesMemberRead = async () =>
           (await node.try(`${asRunning} cat ${KEYS}/member.pem`)).status === 0;
         const didMemberRead = !isNewCa && site.isRunningAsUser && (await doesMemberRead());
         const assertLawful = async () => {
-          const after = await ask();
-          assert.deepEqual(
-            after.filter((line) => !before.includes(line)),
-            [],
-          );
+          assert.deepEqual(await gained(), []);
           // The member that runs has the old number too.
           const isKept = (line) =>
             !isNewCa &&
             (/client\.pem$/.test(line) || (site.isRunningAsUser && /^successor .*member\.pem$/.test(line)));
-          const open = after.filter((line) => !/(bundle|bak)$/.test(line) && !isKept(line));
+          const open = (await ask()).filter((line) => !/(bundle|bak)$/.test(line) && !isKept(line));
           assert.deepEqual(open, []);
           if (didMemberRead) assert.ok(await doesMemberRead(), 'the running member has lost its key');
         };
 
         const join = `ctdb_etcd_lock join /run/${bundle}.bundle 2>&1`;
         // One closed directory can hide the next.
-        for (let said = await node.run(join), round = 0; ; said = await node.run(join), round += 1) {
-          await assertLawful();
+        for (let round = 0; ; round += 1) {
+          const { status, stdout: said } = await node.try(join);
+          // A new member that could not start is refused.
+          if (isNewCa && said.includes('[join-rights]')) assert.deepEqual(await gained(), []);
+          else {
+            assert.equal(status, 0, said);
+            await assertLawful();
+          }
           // Of an ACL that keeps the member from ca.pem, join only warns.
           const [command] = /an ACL .*ca\.pem/.test(said)
             ? [`setfacl -b ${KEYS}/ca.pem`]
@@ -157,6 +160,14 @@ describe('nobody but the member can read more after join', { skip: lacks('sandbo
         assert.match(group, site.isRunningAsUser && !isNewCa ? /^(ctdb-etcd|other)$/ : /^ctdb-etcd$/);
         const left = (await findings(node)).filter((one) => !one.includes('old number'));
         assert.deepEqual(left, []);
+        // A later grant lets in nobody else, although it widens the mask.
+        const readers = await ask();
+        await node.run(`chgrp 2100 ${KEYS}/client.pem; chmod 640 ${KEYS}/client.pem`);
+        const granted = (await ask()).filter((line) => !readers.includes(line));
+        assert.deepEqual(
+          granted.filter((line) => !line.startsWith('monitor ')),
+          [],
+        );
       };
       // Shrinking would take minutes.
       await fc.assert(fc.asyncProperty(SITES, property), { ...values(count), endOnFailure: true });

@@ -26,6 +26,15 @@ import { RIGHTS_CASES } from '../support/rights-cases.ts';
 
 const modes = (node, names) => node.run(`cd ${KEYS}; stat -c '%a %U:%G' ${names} | xargs`);
 
+/** Asserts that `join` and its dry run refuse alike, and change no file. Resolves to what they say. */
+async function refusalOf(node) {
+  const files = await node.files();
+  const [dry, real] = [await node.try(`${node.join} --dry-run`), await node.try(node.join)];
+  assert.match(real.stderr, /\[join-rights\]/);
+  assert.deepEqual([dry.status, real.status, dry.stderr, await node.files()], [2, 2, real.stderr, files]);
+  return real.stderr;
+}
+
 describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, () => {
   for (const [name, check] of Object.entries(RIGHTS_CASES))
     test(name, async () => {
@@ -204,6 +213,90 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
       `cd ${KEYS}; setfacl -d -m u:65534:r .; rm client.pem; ${node.join}; chmod 640 client.pem`,
     );
     assert.equal(await node.run(`cd ${KEYS}; ${AS_NOBODY} find ca.pem client.pem -readable`), 'ca.pem\n');
+  });
+
+  for (const isRenewed of [false, true])
+    test(
+      `of client.pem lose the masked entries that 1.11.0 has left, ${isRenewed ? 'in a renewal' : 'with the same bundle'}`,
+      { skip: RELEASE_1_11.lacking },
+      async () => {
+        using site = await makeSite();
+        await site.init(...ROLES['without a member']);
+        const node = await site.addLoneNode();
+        const oldJoin = node.join.replace('ctdb_etcd_lock', shellWord(await RELEASE_1_11.build()));
+        await node.run(
+          `setfacl -d -m u:65534:rx /etc; ${oldJoin}; getfacl ${KEYS}/client.pem | grep user:nobody`,
+        );
+        if (isRenewed) await site.init();
+        await node.run(`${node.join}; cd ${KEYS}; chgrp users client.pem; chmod 640 client.pem`);
+        assert.equal(await node.run(`cd ${KEYS}; ${AS_NOBODY} find ca.pem client.pem -readable`), 'ca.pem\n');
+        assert.match(await node.run(node.join), /^Nothing to change/);
+      },
+    );
+
+  test("of a first key, and of a new CA's, wait until the member's group is empty", async () => {
+    using site = await makeSite();
+    const node = await site.addLoneNode();
+    await node.run('groupadd --system ctdb-etcd');
+    for (let cluster = 1; cluster <= 2; cluster += 1) {
+      await site.init(...ROLES['with CTDB and a member']);
+      await node.run('gpasswd --members root,daemon ctdb-etcd');
+      await node.run(/gpasswd [^[\n]*/.exec(await refusalOf(node))[0]);
+      await node.run(
+        `${node.join}; ! setpriv --reuid=daemon --regid=daemon --init-groups cat ${KEYS}/member.pem`,
+      );
+      await node.stopMember();
+      await node.run(`rm -r /var/lib/ctdb-etcd ${site.directory}/*`);
+    }
+  });
+
+  test("are renewed and restored with a warning while the member's group has another user", async () => {
+    using node = await joined();
+    await node.run('usermod -aG ctdb-etcd daemon');
+    await assertWarned(node, /member\.pem.*"daemon"/);
+    await node.renew();
+    for (const first of ['true', `rm ${KEYS}/member.pem`])
+      assert.match(
+        await node.run(`${first}; ${node.join} 2>&1`),
+        /(update|create) \S+member\.pem[^]*"daemon".* processes.*\[joined-at-risk\]/,
+      );
+    await node.run('gpasswd --members root ctdb-etcd');
+    assert.deepEqual(await findings(node), []);
+  });
+
+  test('of a directory that the first member could not enter are refused, with a command that needs no user', async () => {
+    using site = await makeSite();
+    await site.init(...ROLES['with CTDB and a member']);
+    const node = await site.addLoneNode();
+    await node.run(`install -d -m 750 -g users ${KEYS}`);
+    await node.run(/useradd [^[\n]*/.exec(await refusalOf(node))[0]);
+    await node.run(`${node.join}; ${AS_MEMBER} cat ${KEYS}/member.pem; ! ${AS_NOBODY} cat ${KEYS}/ca.pem`);
+    await node.untilServing();
+    assert.deepEqual(await findings(node), []);
+  });
+
+  test('of a closed directory do not refuse the first member if join opens it, or cannot look', async () => {
+    for (const group of ['root', 'users']) {
+      using site = await makeSite();
+      await site.init(...ROLES['with CTDB and a member']);
+      const node = await site.addLoneNode();
+      if (group === 'users') await standIn(node, 'setpriv', '[ $1 = --version ]');
+      const said = await node.run(`install -d -m 750 -g ${group} ${KEYS}; ${node.join} 2>&1`);
+      assert.equal(said.includes('[joined-at-risk]'), group === 'users', said);
+    }
+  });
+
+  test('of many backups are judged by one journal, also if that has to be inferred', async () => {
+    using node = await joined(ROLES['without a member']);
+    const countReads = async (backups) => {
+      await node.run(
+        `cd ${KEYS}; rm -f journal.json; for n in $(seq ${backups}); do echo >client.pem.~$n~; done`,
+      );
+      const trace = await node.try('strace -f -e trace=openat -o /run/trace ctdb_etcd_lock check');
+      assert.match(trace.stdout, new RegExp(`client\\.pem\\.~${backups}~`));
+      return Number(await node.run('grep -c etcdctl.sh /run/trace'));
+    };
+    assert.equal(await countReads(2), await countReads(10));
   });
 
   for (const [way, rights] of Object.entries({

@@ -23,7 +23,7 @@ export const memberKeyWriter =
   };
 
 /** The issuer's name does not tell, because all CAs from `init` have the same. A certificate alone is public, and its rights mean nothing. */
-function isKeyFrom(ca: string, pem: Buffer | string = ''): boolean {
+export function isKeyFrom(ca: string, pem: Buffer | string = ''): boolean {
   try {
     const certificate = new X509Certificate(pem);
     return (
@@ -42,14 +42,16 @@ export async function narrowClientKey(path: string): Promise<void> {
   if (rights !== undefined) await setRights(path, rights);
 }
 
+export function writeForRoot(path: string, content: string | Buffer, run: RunCommand): Promise<void> {
+  const create = (temporary: string): Promise<void> => createWithoutAcl(run, temporary);
+  return writeAtomically(path, content, { create, mode: 0o600, owner: { uid: 0, gid: 0 } });
+}
+
 /** @param old the content of client.pem. Only a key from the same CA passes its group and its ACL on */
 export const clientKeyWriter =
   ({ ca }: Bundle, old: Buffer | undefined, run: RunCommand): Write =>
   async (path, content) => {
-    if (!isKeyFrom(ca, old)) {
-      const create = (temporary: string): Promise<void> => createWithoutAcl(run, temporary);
-      return writeAtomically(path, content, { create, mode: 0o600, owner: { uid: 0, gid: 0 } });
-    }
+    if (!isKeyFrom(ca, old)) return writeForRoot(path, content, run);
     // Not afterwards: a descriptor that was opened meanwhile would stay open.
     await narrowClientKey(path);
     return writeAtomically(path, content, { create: (temporary) => createLike(run, path, temporary) });

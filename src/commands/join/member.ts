@@ -1,5 +1,4 @@
 /** The node's etcd member. A running member is never restarted: another one may be down, and the quorum would go. */
-import type { RunCommand } from '../../base/command.ts';
 import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
@@ -9,7 +8,7 @@ import { findDrift } from '../../setup/drift.ts';
 import { findEtcd } from '../../setup/etcd-program.ts';
 import { writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { FILES, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
+import { FILES, SERVICE } from '../../setup/layout.ts';
 import {
   checkDataPlace,
   discardCommand,
@@ -24,7 +23,6 @@ import {
   programIn,
   settingsText,
 } from '../../setup/member-files.ts';
-import { type MemberUser, NO_WINBIND } from '../../setup/member-user.ts';
 import { mustRun, unhurried } from '../../setup/must-run.ts';
 import { commonFilesOf, memberFilesOf } from '../../setup/node-files.ts';
 import type { Plan } from '../../setup/plan.ts';
@@ -40,6 +38,7 @@ import { memberKeyWriter, planFiles } from './files.ts';
 import { isStillLearner, promote } from './learner.ts';
 import { surveyOthers } from './live-cluster.ts';
 import { refuseCrashingMember, start } from './member-process.ts';
+import { checkNewMember, planUser } from './member-user.ts';
 import { planMembership, refuseOtherCluster } from './membership.ts';
 import { planOtherEtcd } from './other-etcd.ts';
 import { planRepairs } from './repairs.ts';
@@ -103,6 +102,7 @@ export async function planMember(
     });
   const pid = isNew ? 0 : unit.pid;
   const user = await findKeyUser(unhurried(run), pid);
+  if (isNew) await checkNewMember(plan, bundle, user, unhurried(run));
   planUser(plan, user, !isNew, run);
   const write = memberKeyWriter(user, unhurried(run));
   const changed = await planFiles(plan, journal, memberFilesOf(bundle, program), bundle, write);
@@ -163,22 +163,4 @@ async function reportMember(
   if (obstacle === undefined) plan.isRestartDue = false;
   else warnOf(drift.risks);
   if (!drift.userRisks.some(({ restart }) => restart)) plan.next.push(obstacle ?? RESTART);
-}
-
-/**
- * A site can have lost either of user and group. At its next start, the unit hands the member's files to their new numbers.
- * @param isRepair the member has run before
- */
-function planUser(plan: Plan, { uid, gid }: MemberUser, isRepair: boolean, run: RunCommand): void {
-  const add = (...words: string[]): void => {
-    plan.steps.push({
-      text: `run ${words.join(' ')}`,
-      apply: () => mustRun(run, 'env', NO_WINBIND, ...words),
-      isRepair,
-    });
-  };
-  const group = gid === undefined ? ['--user-group'] : ['-g', SERVICE];
-  if (uid === undefined)
-    add('useradd', '--system', ...group, '-d', STATE_DIRECTORY, '-s', '/sbin/nologin', SERVICE);
-  else if (gid === undefined) add('groupadd', '--system', SERVICE);
 }

@@ -14,8 +14,14 @@ import { FILES, KEY_DIRECTORY, SERVICE } from '../../setup/layout.ts';
 import { NO_WINBIND } from '../../setup/member-user.ts';
 import { mustRun } from '../../setup/must-run.ts';
 import { backupsOf, nextBackupOf, type Plan, readIfPresent, statIfPresent } from '../../setup/plan.ts';
-import { clientRightsFor, findBackups, type KeyUser, MEMBER_KEY_MODE } from '../../setup/secrets.ts';
-import { memberKeyWriter, narrowClientKey } from './files.ts';
+import {
+  clientRightsFor,
+  findBackups,
+  isGroupReading,
+  type KeyUser,
+  MEMBER_KEY_MODE,
+} from '../../setup/secrets.ts';
+import { memberKeyWriter, narrowClientKey, writeForRoot } from './files.ts';
 
 interface Repairing {
   readonly plan: Plan;
@@ -36,6 +42,7 @@ export async function planRepairs(
   const parts = [
     () => planJournal(repairing),
     () => planClientKey(repairing),
+    () => planClientAcl(repairing),
     () => planBackups(repairing, FILES.client),
   ];
   if (user !== undefined)
@@ -63,6 +70,17 @@ async function planClientKey({ plan }: Repairing): Promise<void> {
   if (stats === undefined || clientRightsFor(stats) === undefined) return;
   const path = await resolved(FILES.client);
   plan.addRepair(`close ${path} to all but root, its group and its ACL`, () => narrowClientKey(path));
+}
+
+/** The mask hides all entries, such as those of a default ACL, until the site lets a group read the key. That would revive them. */
+async function planClientAcl({ plan, run }: Repairing): Promise<void> {
+  const stats = await statIfPresent(FILES.client);
+  if (stats === undefined || isGroupReading(clientRightsFor(stats) ?? stats)) return;
+  const path = await resolved(FILES.client);
+  if (await hasAcl(run, path))
+    plan.addRepair(`remove the ACL of ${path}, which lets nobody read`, () =>
+      onPath(path, async () => writeForRoot(path, await readFile(path), run)),
+    );
 }
 
 async function planMemberKey({ plan, run }: Repairing, user: KeyUser): Promise<void> {
