@@ -30,6 +30,7 @@ export async function inspectSelinux(run: RunCommand): Promise<SelinuxFacts | un
 
 /** The log is filtered outside this process, because that of one day can be longer than the output that `run` keeps. */
 export async function lastDenial(run: RunCommand): Promise<string | undefined> {
-  const script = 'ausearch -m AVC -ts today | grep -aoE "$1" | tail -n 1';
+  // Only `check` connects to the port of etcd's peers, and it does without.
+  const script = 'ausearch -m AVC -ts today | grep -av " dest=2380 " | grep -aoE "$1" | tail -n 1';
   return outputOf(await run('sh', ['-c', script, 'sh', OUR_DENIAL], TIMEOUT_MS)) || undefined;
 }

@@ -52,8 +52,8 @@ async function programRisk(run: RunCommand, program: string | undefined): Promis
 
 /** With any release of etcd: the one that is installed can be later than the one that runs. */
 async function settingsRisk(): Promise<Risk | undefined> {
-  const found = await findConflict(await textOf(FILES.settings)).catch(asDiagnostic);
-  // `diskRisk` reports a local.env that cannot be read.
+  const found = await textOf(FILES.settings).then(findConflict).catch(asDiagnostic);
+  // `diskRisk` reports a local.env that cannot be read, and `drift.ts` such an etcd.env.
   return found?.id === 'join-settings' ? { message: found.message, remedy: found.remedy } : undefined;
 }
 

@@ -11,6 +11,29 @@ export interface Credentials {
   readonly client: string;
 }
 
+export interface Failure {
+  readonly url: string;
+  /** `foreign`: something answers that is not this cluster, or cannot prove it. `refused`: nothing listens. */
+  readonly kind: 'foreign' | 'refused' | 'silent';
+  readonly reason: string;
+}
+
+export function failureAt(url: string, error: unknown): Failure {
+  const { code } = systemReason(error);
+  if (code === 'ECONNREFUSED') return { url, kind: 'refused', reason: 'connection refused' };
+  // OpenSSL's codes, such as CERT_SIGNATURE_FAILURE. After a semicolon, Node.js adds advice on its own options.
+  if (/CERT|SIGNATURE|SSL|TLS/.test(code))
+    return { url, kind: 'foreign', reason: `TLS: ${errorText(error).replace(/;.*/, '')}` };
+  const reason = code === 'ABORT_ERR' ? `no answer in ${PROBE_TIMEOUT_MS / 1_000} s` : errorText(error);
+  return { url, kind: 'silent', reason: code.startsWith('E') ? code : reason };
+}
+
+/** `10.0.0.2:2380, 10.0.0.3:2380 (connection refused), …` */
+export const failuresText = (failures: readonly Failure[]): string =>
+  [...Map.groupBy(failures, ({ reason }) => reason)]
+    .map(([reason, same]) => `${same.map(({ url }) => new URL(url).host).join(', ')} (${reason})`)
+    .join(', ');
+
 /** Why a member does not serve this node; undefined when it does. */
 export const findObstacle = (url: string, { ca, client }: Credentials): Promise<string | undefined> =>
   countKeys(gatewayAt(url, ca, client), 'linearizable').then(

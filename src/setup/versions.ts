@@ -2,11 +2,11 @@
 import { SetupError } from '../base/errors.ts';
 import { clientUrl, type Cluster, membersOf } from '../bundle/cluster.ts';
 import type { Bundle } from '../bundle/format.ts';
-import { callGateway, gatewayAt } from '../etcd/gateway.ts';
+import { callGateway, type Gateway, gatewayAt } from '../etcd/gateway.ts';
 import type { Journal } from './journal.ts';
 import { FILES } from './layout.ts';
 import { type EtcdProgram, unitText } from './member-files.ts';
-import type { Credentials } from './reach.ts';
+import { type Credentials, type Failure, failureAt } from './reach.ts';
 import { digestOf } from './whole-files.ts';
 
 export interface Version {
@@ -15,14 +15,16 @@ export interface Version {
   readonly etcdcluster?: string;
 }
 
+export const versionAt = (gateway: Gateway): Promise<Version | Failure> =>
+  callGateway(gateway, '/version').then(
+    (version) => ({ ...version, host: new URL(gateway.url).host }),
+    (error: unknown) => failureAt(gateway.url, error),
+  );
+
 /** Those of all members that answer, this node's included. */
 export async function readVersions(cluster: Cluster, { ca, client }: Credentials): Promise<Version[]> {
-  const ask = (url: string): Promise<Version[]> =>
-    callGateway(gatewayAt(url, ca, client), '/version').then(
-      (version) => [{ ...version, host: new URL(url).host }],
-      () => [],
-    );
-  return (await Promise.all(membersOf(cluster).map(clientUrl).map(ask))).flat();
+  const calls = membersOf(cluster).map((one) => versionAt(gatewayAt(clientUrl(one), ca, client)));
+  return (await Promise.all(calls)).filter((answer) => 'host' in answer);
 }
 
 /** NaN for `not_decided`, which a cluster says before it has a quorum. */

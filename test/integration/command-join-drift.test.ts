@@ -431,6 +431,53 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     assert.match(await fs2.run(`${confined} ctdb_etcd_lock leave --force`), /userdel/);
   });
 
+  test("as a confined root, is compared although a file is closed, and notes that it may not take the member's user", async () => {
+    using node = await joined();
+    const confined = 'setpriv --bounding-set -dac_override,-dac_read_search,-setuid ctdb_etcd_lock';
+    await node.run(`chmod 700 ${KEYS}; setfacl -m u:ctdb-etcd:x ${KEYS}`);
+    const [note, ...rest] = await findings(node, confined);
+    assert.match(note, /^note .*setpriv/);
+    assert.deepEqual(rest, []);
+
+    await node.run(`rm ${DROP_INS}/handover.conf; chmod 0 ${UNIT} ${KEYS}/etcd.env`);
+    const found = (await findings(node, confined)).join('\n');
+    assert.match(found, /cannot tell .*ctdb-etcd\.service[^]*lost \S+handover\.conf/);
+    assert.doesNotMatch(found, /^\w+ (?!joined-at-risk)/m);
+
+    await node.run(`chmod 0 ${KEYS}/cluster.json`);
+    assert.match((await findings(node, confined)).join(), /^warning setup-file /);
+  });
+
+  test('is warned of a peer that answers clients, and takes no new connection from the member', async () => {
+    using site = await makeSite();
+    await site.init('fs1=10.0.0.1', 'fs2=10.0.0.2', 'fs3=10.0.0.3,ctdb-only');
+    const nodes = [];
+    for (const n of [1, 2, 3]) nodes.push(await site.addNode(`fs${n}`, `10.0.0.${n}`));
+    for (const node of nodes) await node.run(node.join);
+    const [fs1, fs2, fs3] = nodes;
+    for (const node of [fs1, fs2]) await node.untilServing();
+    const countRejected = () => fs2.run('grep -c "rejected connection on peer" /run/etcd.log || true');
+    const rejected = await countRejected();
+    assert.deepEqual(await findings(fs1), []);
+    assert.equal(await countRejected(), rejected);
+
+    for (const target of ['DROP', 'REJECT']) {
+      await fs2.run(`iptables -F; iptables -A INPUT -p tcp --syn --dport 2380 -j ${target}`);
+      await assertWarned(fs1, /10\.0\.0\.2:2380/);
+    }
+    assert.deepEqual(await findings(fs3), []);
+    // Such a rule gives EACCES: first like a firewall that rejects IPv6, then for all addresses, like SELinux.
+    await fs2.run('iptables -F');
+    await fs1.run('ip rule add pref 2 dport 2380 prohibit');
+    await assertWarned(fs1, /10\.0\.0\.2:2380 \(EACCES/);
+    await fs1.run('ip rule add pref 3 lookup local; ip rule delete pref 0');
+    assert.match((await findings(fs1)).join('\n'), /^note [^\n]*2380$/);
+    await fs1.run('ip rule delete pref 2');
+
+    await fs2.stopMember();
+    assert.deepEqual(await findings(fs1), []);
+  });
+
   test('without root, gets notes for what only root can find out', async () => {
     using node = await joined();
     await node.run(`install /usr/libexec/ctdb/ctdb_etcd_lock $(which systemctl ctdb ctdb-config) /run

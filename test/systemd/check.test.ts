@@ -108,6 +108,25 @@ describe('two nodes and a vote', () => {
     });
   });
 
+  test('a firewall that drops only new connections to port 2380 is a warning, before a restart shows it', async (t) => {
+    const members = [east, west, vote];
+    const change = async (how) => {
+      const rule = `--${how} INPUT --in-interface eth0 --protocol tcp --syn --dport 2380 --jump DROP`;
+      for (const { name } of members)
+        await runChecked('ip', `netns exec ${name} iptables --wait ${rule}`.split(' '));
+    };
+    await east.until(HEALTHY);
+    await change('append');
+    for (const node of members) assert.deepEqual(await complaints(t, node), ['warning joined-at-risk']);
+    await change('delete');
+    for (const node of members) assert.deepEqual(await complaints(t, node), []);
+
+    await vote.run('systemctl stop ctdb-etcd');
+    assert.deepEqual(await complaints(t, east), ['warning net-refused', 'warning members-few']);
+    await vote.run('systemctl start ctdb-etcd');
+    await vote.until('ctdb_etcd_lock check');
+  });
+
   test('it is a problem when no node may lead', async (t) => {
     for (const node of [west, east]) await node.run('ctdb setleaderrole off');
     assert.ok((await complaints(t, east)).includes('problem ctdb-roles'));

@@ -25,7 +25,7 @@ export function pluginLine(status: CommandStatus, text: string, numbers: readonl
   return `${line}${numbers.length === 0 ? '' : ` | ${numbers.join(' ')}`}\n`;
 }
 
-const UNKNOWNS = ['ctdb-unknown', 'fence-unknown', 'python-unknown', 'samba-unknown'];
+const UNKNOWNS = ['ctdb-unknown', 'fence-unknown', 'python-unknown', 'samba-unknown', 'setup-file'];
 
 /**
  * The state is unknown after a timeout, for a user who may not read the configuration or a file that it names, and when

@@ -1,17 +1,11 @@
 /** The running etcd cluster, as `join` asks and changes it. A member that does not answer always comes with the reason. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { errorText, systemReason } from '../../base/errors.ts';
+import { errorText } from '../../base/errors.ts';
 import { clientUrl, membersOf, type Node, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import {
-  callGateway,
-  countKeys,
-  type Gateway,
-  gatewayAt,
-  type GatewayMember,
-  PROBE_TIMEOUT_MS,
-} from '../../etcd/gateway.ts';
-import type { Version } from '../../setup/versions.ts';
+import { callGateway, countKeys, type Gateway, gatewayAt, type GatewayMember } from '../../etcd/gateway.ts';
+import { type Failure, failureAt } from '../../setup/reach.ts';
+import { type Version, versionAt } from '../../setup/versions.ts';
 
 // etcd gives up on a proposal after 7 s.
 const CHANGE_TIMEOUT_MS = 10_000;
@@ -27,34 +21,11 @@ export interface View {
   readonly hasQuorum: boolean;
 }
 
-export interface Failure {
-  readonly url: string;
-  /** `foreign`: something answers that is not this cluster, or cannot prove it. `refused`: nothing listens. */
-  readonly kind: 'foreign' | 'refused' | 'silent';
-  readonly reason: string;
-}
-
 export interface Survey {
   /** Those with a quorum come first. */
   readonly views: readonly View[];
   readonly failures: readonly Failure[];
 }
-
-function failureOf(url: string, error: unknown): Failure {
-  const { code } = systemReason(error);
-  if (code === 'ECONNREFUSED') return { url, kind: 'refused', reason: 'connection refused' };
-  // OpenSSL's codes, such as CERT_SIGNATURE_FAILURE. After a semicolon, Node.js adds advice on its own options.
-  if (/CERT|SIGNATURE|SSL|TLS/.test(code))
-    return { url, kind: 'foreign', reason: `TLS: ${errorText(error).replace(/;.*/, '')}` };
-  const reason = code === 'ABORT_ERR' ? `no answer in ${PROBE_TIMEOUT_MS / 1_000} s` : errorText(error);
-  return { url, kind: 'silent', reason: code.startsWith('E') ? code : reason };
-}
-
-/** `10.0.0.2:2380, 10.0.0.3:2380 (connection refused), …` */
-export const failuresText = (failures: readonly Failure[]): string =>
-  [...Map.groupBy(failures, ({ reason }) => reason)]
-    .map(([reason, same]) => `${same.map(({ url }) => new URL(url).host).join(', ')} (${reason})`)
-    .join(', ');
 
 async function viewFrom(url: string, bundle: Bundle): Promise<View | Failure> {
   const gateway = gatewayAt(url, bundle.ca, bundle.client);
@@ -68,7 +39,7 @@ async function viewFrom(url: string, bundle: Bundle): Promise<View | Failure> {
     const memberId = header.member_id ?? '';
     return { gateway, memberId, members: current?.members ?? members, hasQuorum: current !== undefined };
   } catch (error) {
-    return failureOf(url, error);
+    return failureAt(url, error);
   }
 }
 
@@ -87,12 +58,6 @@ const otherMembersOf = ({ cluster, node }: Bundle): Node[] =>
 
 export const surveyOthers = (bundle: Bundle): Promise<Survey> =>
   survey(otherMembersOf(bundle).map(clientUrl), bundle);
-
-export const versionAt = (gateway: Gateway): Promise<Version | Failure> =>
-  callGateway(gateway, '/version').then(
-    (version) => ({ ...version, host: new URL(gateway.url).host }),
-    (error: unknown) => failureOf(gateway.url, error),
-  );
 
 /** Asks the other members of the list as this node's member would. */
 export async function probePeers(bundle: Bundle): Promise<(Version | Failure)[]> {

@@ -10,20 +10,18 @@ import type { GatewayMember } from '../../etcd/gateway.ts';
 import { STATE_DIRECTORY } from '../../setup/layout.ts';
 import type { Bootstrap, EtcdProgram } from '../../setup/member-files.ts';
 import type { Plan, Step } from '../../setup/plan.ts';
-import { checkVersions } from '../../setup/versions.ts';
+import { type Failure, failuresText } from '../../setup/reach.ts';
+import { checkVersions, versionAt } from '../../setup/versions.ts';
 import type { CommandContext } from '../context.ts';
 import { untilStreamUnblocked } from './blocked-stream.ts';
 import {
   changeMembers,
-  type Failure,
-  failuresText,
   memberOf,
   memberText,
   probePeers,
   survey,
   type Survey,
   surveyOthers,
-  versionAt,
   type View,
 } from './live-cluster.ts';
 import { refuseOutdatedList } from './succession.ts';

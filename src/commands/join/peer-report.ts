@@ -2,7 +2,8 @@
 import { membersOf, PEER_PORT } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { Plan } from '../../setup/plan.ts';
-import { failuresText, probePeers } from './live-cluster.ts';
+import { failuresText } from '../../setup/reach.ts';
+import { probePeers } from './live-cluster.ts';
 
 /** A member that waits for its peers does not answer its clients, so every other message would name their port. */
 export async function reportPeers(plan: Plan, bundle: Bundle, command: string): Promise<void> {

@@ -12,7 +12,8 @@ import { type HolderRecord, parseHolder } from '../../lock/holder-record.ts';
 import type { Plan } from '../../setup/plan.ts';
 import type { CommandContext } from '../context.ts';
 import { untilStreamUnblocked } from './blocked-stream.ts';
-import { changeMembers, failuresText, memberOf, memberText, survey, type View } from './live-cluster.ts';
+import { failuresText } from '../../setup/reach.ts';
+import { changeMembers, memberOf, memberText, survey, type View } from './live-cluster.ts';
 import { START_OVER } from './membership.ts';
 import { refuseRunningNode } from './running-node.ts';
 

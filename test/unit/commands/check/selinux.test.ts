@@ -13,6 +13,16 @@ const denial = (thread, domain) =>
   `denied  { read } for  pid=7 comm="${thread}" name="etcd" scontext=system_u:system_r:${domain}:s0 tclass=file`;
 const record = (thread, domain) => `type=AVC msg=audit(1.2:3): avc:  ${denial(thread, domain)}\n`;
 
+for (const [port, isOurs] of [
+  [2379, true],
+  [2380, false],
+])
+  test(`a denied connection to port ${port} is ${isOurs ? 'reported' : 'no fault'}`, async () => {
+    const line = record('ctdb_etcd_lock', 'ctdbd_t').replace('name="etcd"', `dest=${port}`);
+    writeFileSync(join(directory, 'audit.log'), line);
+    assert.equal((await lastDenial(makeRunCommand({ PATH: directory }))) !== undefined, isOurs);
+  });
+
 for (const [thread, domain, isOurs] of [
   ['ctdb_etcd_lock', 'ctdbd_t', true],
   ['libuv-worker', 'ctdbd_t', true],
