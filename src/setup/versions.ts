@@ -71,6 +71,8 @@ export function checkGuessedEtcd(
     throw unsure(` and runs etcd ${running}, but ${program.path} is etcd 3.${program.minor}`);
   // Of a member that does not answer, only the journal knows.
   const lost = running === undefined ? wholeFiles[FILES.unit]?.written.at(-1) : undefined;
-  if (lost !== undefined && lost !== digestOf(unitText(program)))
+  // The unit of 1.12.0 has no settings for the log.
+  const fitting = [unitText(program), unitText(program, '')].map(digestOf);
+  if (lost !== undefined && !fitting.includes(lost))
     throw unsure(`, which may have named another etcd than ${program.path}`);
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkVersions } from '../../../src/setup/versions.ts';
+import { FILES } from '../../../src/setup/layout.ts';
+import { checkGuessedEtcd, checkVersions } from '../../../src/setup/versions.ts';
 
 for (const [minor, etcdserver, etcdcluster, fits] of [
   [6, '3.4.23', '3.4.0', false],
@@ -25,4 +26,13 @@ for (const [minor, etcdserver, etcdcluster, fits] of [
 test('the remedy names a release that fits the oldest member too', () => {
   const versions = [{ host: 'a', etcdserver: '3.6.6', etcdcluster: '3.4.0' }];
   assert.throws(() => checkVersions({ path: '/usr/bin/etcd', minor: 6 }, versions), { remedy: /etcd 3\.5 / });
+});
+
+test('a stopped member that has lost the unit of release 1.12.0 gets the etcd that this has named, and no other', () => {
+  const written = ['06d005c51bc2182afaf7901d909e63c0af0e8cb70e045f090631c6b67dd25218'];
+  const journal = { wholeFiles: { [FILES.unit]: { written } } };
+  const guess = (path) =>
+    checkGuessedEtcd({ path, minor: 5 }, [], { node: { address: '10.0.0.1' } }, journal);
+  guess('/usr/bin/etcd');
+  assert.throws(() => guess('/usr/local/bin/etcd'), { id: 'join-version' });
 });
