@@ -87,14 +87,12 @@ describe('check names the step that was forgotten', { skip: RELEASE_1_2.lacking 
   });
 
   test('the same order of the nodes', async (t) => {
-    await fs3.run(
-      'systemctl stop ctdb; cp /etc/ctdb/nodes .; tac nodes >/etc/ctdb/nodes; systemctl start ctdb',
-    );
-    const remedy = await fs3.until('ctdb_etcd_lock check --json 2>/dev/null | grep -o ".*same order.*"');
-    t.diagnostic((await fs1.try('ctdb_etcd_lock check --brief')).output);
-    t.diagnostic((await fs3.try('ctdb_etcd_lock check --brief')).output);
-    assert.match(remedy, /restart CTDB/);
-    await fs3.run('cp nodes /etc/ctdb; systemctl restart ctdb');
+    const restartWith = (order) =>
+      fs3.run(`printf '10.0.0.%s\\n' ${order} >/etc/ctdb/nodes; systemctl restart ctdb`);
+    await restartWith('2 1 3');
+    const said = await fs3.until('ctdb_etcd_lock check --brief | grep ctdb-nodes-differ');
+    assert.match(said, /another order.*restart CTDB/);
+    await restartWith('1 2 3');
     await assertWell(t);
   });
 

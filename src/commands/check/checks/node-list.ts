@@ -11,15 +11,18 @@ import { addressesInUse } from './nodes.ts';
 const lackedBy = (list: readonly CtdbNode[], nodes: readonly CtdbNode[]): CtdbNode[] =>
   nodes.filter((node) => !list.some(({ pnn, address }) => pnn === node.pnn && address === node.address));
 
+const isReordered = (a: readonly CtdbNode[], b: readonly CtdbNode[]): boolean =>
+  a.length === b.length &&
+  lackedBy(a, b).length > 0 &&
+  a.every(({ address }) => b.some((node) => node.address === address));
+
 /** `has fs4 and lacks fs1`; empty when the lists agree. */
 function difference(list: readonly CtdbNode[], base: readonly CtdbNode[], { knownNodes }: Facts): string {
+  if (isReordered(list, base)) return 'has the nodes in another order';
   const part = (verb: string, nodes: readonly CtdbNode[]): string[] =>
     nodes.length === 0 ? [] : [`${verb} ${nodes.map((node) => nodeName(node, knownNodes)).join(' and ')}`];
   return [...part('has', lackedBy(base, list)), ...part('lacks', lackedBy(list, base))].join(', and ');
 }
-
-const hasSameAddresses = (a: readonly CtdbNode[], b: readonly CtdbNode[]): boolean =>
-  a.length === b.length && a.every(({ address }) => b.some((node) => node.address === address));
 
 // `ctdb reloadnodes` refuses another order. A node finds its persistent databases by its number.
 const REORDER = `all nodes need the same order, and if the cluster has served, the one of that time, or Samba's passwords can be lost: correct the list where it differs, and restart CTDB on a node that runs with another order, ${ONCE_ETCD_WORKS}`;
@@ -45,7 +48,7 @@ export function* checkNodeList(facts: Facts): Findings {
     yield warning(
       'ctdb-reload',
       `ctdbd has not read its changed list of nodes: it ${unloaded}`,
-      hasSameAddresses(running, listed)
+      isReordered(running, listed)
         ? REORDER
         : isRenumbered
           ? "a running ctdbd cannot change the address of a number: undo the change, because a restart with it can lose Samba's passwords; for a new address, retire the node and add the machine"
@@ -61,7 +64,7 @@ export function* checkNodeList(facts: Facts): Findings {
     yield warning(
       'ctdb-nodes-differ',
       `ctdbd on ${nodeName({ pnn }, knownNodes)} ${differs}, unlike this one`,
-      hasSameAddresses(nodes, running)
+      isReordered(nodes, running)
         ? REORDER
         : joined?.state === 'joined'
           ? `run ${PROGRAM} join with the latest bundles on both, then ctdb reloadnodes`
