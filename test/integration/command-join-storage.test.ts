@@ -71,7 +71,7 @@ describe("GlusterFS's write-behind", { skip: lacks('sandbox') || NEEDS_FUSE.skip
       '',
       '/etc/ctdb-etcd/cluster.json',
       '/etc/ctdb-etcd/*',
-      '/etc/ctdb/etcd /etc/ctdb-etcd/journal.json',
+      '/etc/ctdb-etcd/journal.json /etc/systemd/system/ctdb.service.d',
       // As after a run that was interrupted when it had changed only ctdb.conf.
       '/etc/ctdb/etcd /etc/ctdb-etcd/cluster.json',
     ]) {
