@@ -34,6 +34,9 @@ const losesStorage = (trial) => ({
   lasts: async () => {
     await trial.untilTakenOver([trial.other]);
     await untilMountFails(trial.other);
+    const hasEnded = ({ witness }) =>
+      witness.address !== trial.other.address || witness.endedMs !== undefined;
+    await trial.witnesses.until("the follower's sessions end", hasEnded, 90_000);
   },
 });
 
@@ -78,8 +81,11 @@ stage('on GlusterFS', onGluster('bookworm'), (scene) => {
 
     scene(`records are lost with the default of ${setting} ${when}`, async (trial, play) => {
       await serveVolume(trial.ctdb, { ...volumeOf(trial), settings: manualSettings(setting) });
+      // Without rivals: they would wait for the lost node's eager locks as long as a client waits at all.
+      const plans = trial.plansOf(trial.other);
       const outcomes = await playOnOther(trial, play, {
         ...losesStorage(trial),
+        plans,
         tolerated: ['records lost'],
       });
       assert.ok(outcomes.some(({ lost }) => lost > 0));

@@ -113,7 +113,7 @@ export async function playOnOther(trial, play, script) {
   const { other, leader } = trial;
   // A rival can make Gluster write a file back, so some files have none.
   const plans = [...trial.plansOf(other, leader), ...trial.plansOf(other)];
-  const { outcomes } = await play({ ...script, plans });
+  const { outcomes } = await play({ plans, ...script });
   // A session that lives on proves nothing: it writes its cache back later.
   for (const { witness } of outcomes.filter(({ witness }) => witness.address === other.address))
     assert.notEqual(witness.endedMs, undefined, `the session of ${witness.name} lives on`);
