@@ -81,11 +81,10 @@ stage('on GlusterFS', onGluster('bookworm'), (scene) => {
 
     scene(`records are lost with the default of ${setting} ${when}`, async (trial, play) => {
       await serveVolume(trial.ctdb, { ...volumeOf(trial), settings: manualSettings(setting) });
-      // Without rivals: they would wait for the lost node's eager locks as long as a client waits at all.
-      const plans = trial.plansOf(trial.other);
+      // A rival would wait for the lost node's eager locks as long as a client waits at all.
       const outcomes = await playOnOther(trial, play, {
         ...losesStorage(trial),
-        plans,
+        hasRivals: false,
         tolerated: ['records lost'],
       });
       assert.ok(outcomes.some(({ lost }) => lost > 0));

@@ -109,11 +109,11 @@ export async function untilMountFails(node) {
 }
 
 /** Plays a fault of `trial.other`, whose sessions have to end by it. Resolves to the witnesses' outcomes. */
-export async function playOnOther(trial, play, script) {
+export async function playOnOther(trial, play, { hasRivals = true, ...script }) {
   const { other, leader } = trial;
   // A rival can make Gluster write a file back, so some files have none.
-  const plans = [...trial.plansOf(other, leader), ...trial.plansOf(other)];
-  const { outcomes } = await play({ plans, ...script });
+  const plans = [...(hasRivals ? trial.plansOf(other, leader) : []), ...trial.plansOf(other)];
+  const { outcomes } = await play({ ...script, plans });
   // A session that lives on proves nothing: it writes its cache back later.
   for (const { witness } of outcomes.filter(({ witness }) => witness.address === other.address))
     assert.notEqual(witness.endedMs, undefined, `the session of ${witness.name} lives on`);
