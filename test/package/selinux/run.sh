@@ -58,7 +58,7 @@ put_story_in() {
   inside "$root" dpkg --install /root/story/package.deb
   inside "$root" semodule -n -s default -X 200 -i /root/story/ctdb_etcd_lock.pp -i /root/story/ctdbd_as_on_fedora.pp
   # What the RPM's script does, and what the manual says for other ports.
-  printf 'port -a -t ctdb_etcd_port_t -p tcp %s\n' 2379 2381 >"$here/ports"
+  printf 'port -a -t %s -p tcp %s\n' ctdb_etcd_port_t 2379 ctdb_etcd_peer_port_t 2380 ctdb_etcd_port_t 2381 >"$here/ports"
   inside "$root" semanage import -N -S default -f /root/story/ports
 
   printf '127.0.0.1 localhost\n' >"$root/etc/hosts"
@@ -99,6 +99,8 @@ ca_cert = /etc/ssl/certs/story-ca.pem
 cert = /etc/ctdb/client.pem
 key = /etc/ctdb/client.key
 END
+  # The guest has no openssl.
+  "$root/usr/libexec/ctdb/ctdb_etcd_lock" init --name STORY --out "$here/keys" story=192.0.2.1 >/dev/null
   cat >"$root/etc/systemd/system/story.service" <<'END'
 [Unit]
 Requires=basic.target auditd.service
@@ -147,4 +149,4 @@ tr -d '\r' <"$work/story"
 if [ "$mode" = permissive ]; then exit 0; fi
 grep -q '^# end' "$work/story" || fail 'the story has no end'
 if grep -q '^not ok' "$work/story"; then fail 'something in the story is not as it should be'; fi
-say "$(grep -c '^ok' "$work/story") checks passed, nothing was refused to ctdbd_t"
+say "$(grep -c '^ok' "$work/story") checks passed"

@@ -154,6 +154,42 @@ take_and_release 'ctdb_etcd_lock_any_port on'
 let_go
 
 check 'nothing else was refused to ctdbd_t' nothing_refused
+
+# Debian's policy cannot run CTDB's event scripts, so a shell in ctdbd_t stands in for ours. It also refuses
+# systemctl, which Fedora's allows, so only some refusals count from here on.
+echo "# the event script's check, on a node from join"
+as_ctdbd() {
+  systemd-run --quiet --wait /usr/sbin/story-shell -c "{ $1; } >>/var/log/ctdb/said 2>&1"
+  cat /var/log/ctdb/said
+  rm /var/log/ctdb/said
+}
+finds_drift() {
+  as_ctdbd 'ctdb_etcd_lock check --plugin --timeout 60' | tee /dev/stderr |
+    grep -q "$units/ctdb-etcd.service, $units/ctdb.service.d/wait-for-address.conf;.*\[joined-outdated\]"
+}
+is_peer_port_refused() { as_ctdbd ': </dev/tcp/192.0.2.1/2380' | grep -q 'Permission denied'; }
+is_not_in_audit_log() { ! denials | grep -E "avc: *denied .*($1)"; }
+units=/etc/systemd/system
+cp /bin/bash /usr/sbin/story-shell
+chcon -t ctdbd_exec_t /usr/sbin/story-shell
+setsebool ctdb_etcd_lock_any_port off
+systemctl disable --now etcd
+rm /etc/ctdb/{etcd,nodes}
+sed -i '/cluster lock/d' /etc/ctdb/ctdb.conf
+ip address add 192.0.2.1/32 dev lo
+check 'the node joins' ctdb_etcd_lock join $here/keys/story.bundle
+# What a service such as this story creates in /etc is etc_runtime_t.
+restorecon -R /etc/ctdb /etc/ctdb-etcd
+ln -sf /dev/null $units/ctdb.service.d/handover.conf
+for file in ctdb-etcd.service ctdb.service.d/wait-for-address.conf; do echo X-Edited=1 >>$units/$file; done
+for type in systemd_unit_t systemd_unit_file_t; do
+  chcon -hR -t $type $units
+  check "check finds the edited files, and not the masked one, as $type" finds_drift
+done
+check 'nothing of them was refused' is_not_in_audit_log 'scontext=[^ ]*:ctdbd_t:.* tcontext=[^ ]*:systemd_unit_'
+if [ "$mode" = Enforcing ]; then check 'the port of the peers is refused' is_peer_port_refused; fi
+check 'which is not in the audit log' is_not_in_audit_log 'dest=2380 '
+
 if [ "$mode" != Enforcing ]; then denials; fi
 echo '# log of CTDB'
 cat /var/log/ctdb/log.ctdb
