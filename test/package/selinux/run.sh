@@ -58,7 +58,7 @@ put_story_in() {
   inside "$root" dpkg --install /root/story/package.deb
   inside "$root" semodule -n -s default -X 200 -i /root/story/ctdb_etcd_lock.pp -i /root/story/ctdbd_as_on_fedora.pp
   # What the RPM's script does, and what the manual says for other ports.
-  printf 'port -a -t %s -p tcp %s\n' ctdb_etcd_port_t 2379 ctdb_etcd_peer_port_t 2380 ctdb_etcd_port_t 2381 >"$here/ports"
+  printf 'port -a -t ctdb_etcd_port_t -p tcp %s\n' 2379 2380 2381 >"$here/ports"
   inside "$root" semanage import -N -S default -f /root/story/ports
 
   printf '127.0.0.1 localhost\n' >"$root/etc/hosts"

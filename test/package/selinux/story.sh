@@ -167,7 +167,7 @@ finds_drift() {
   as_ctdbd 'ctdb_etcd_lock check --plugin --timeout 60' | tee /dev/stderr |
     grep -q "$units/ctdb-etcd.service, $units/ctdb.service.d/wait-for-address.conf;.*\[joined-outdated\]"
 }
-is_peer_port_refused() { as_ctdbd ': </dev/tcp/192.0.2.1/2380' | grep -q 'Permission denied'; }
+reaches_peer_port() { as_ctdbd ': </dev/tcp/192.0.2.1/2380 && echo reached' | grep -qx reached; }
 is_not_in_audit_log() { ! denials | grep -E "avc: *denied .*($1)"; }
 units=/etc/systemd/system
 cp /bin/bash /usr/sbin/story-shell
@@ -187,8 +187,7 @@ for type in systemd_unit_t systemd_unit_file_t; do
   check "check finds the edited files, and not the masked one, as $type" finds_drift
 done
 check 'nothing of them was refused' is_not_in_audit_log 'scontext=[^ ]*:ctdbd_t:.* tcontext=[^ ]*:systemd_unit_'
-if [ "$mode" = Enforcing ]; then check 'the port of the peers is refused' is_peer_port_refused; fi
-check 'which is not in the audit log' is_not_in_audit_log 'dest=2380 '
+check 'the port of the peers is reached' reaches_peer_port
 
 if [ "$mode" != Enforcing ]; then denials; fi
 echo '# log of CTDB'
