@@ -9,7 +9,7 @@ import { ctdbFile } from '../ctdb/files/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
 import { FILES } from '../setup/layout.ts';
 import { readSetting } from '../setup/member-data.ts';
-import { readIfPresent } from '../setup/plan.ts';
+import { readIfPresent } from '../setup/read.ts';
 import { ownerOf } from '../setup/reach.ts';
 import type { CommandContext } from './context.ts';
 

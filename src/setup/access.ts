@@ -9,7 +9,7 @@ import { resolved } from './files.ts';
 import { FILES, KEY_DIRECTORY, SERVICE } from './layout.ts';
 import { findGroupUsers, findOtherWith, type Ids, type MemberUser, NO_WINBIND } from './member-user.ts';
 import { failureOf } from './must-run.ts';
-import { statIfPresent } from './plan.ts';
+import { statIfPresent } from './read.ts';
 import { ConfinedError } from './risk.ts';
 
 const TIMEOUT_MS = 3_000;

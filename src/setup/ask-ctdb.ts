@@ -6,7 +6,7 @@ import { type CtdbConf, readCtdbConf } from '../ctdb/files/conf.ts';
 import { isDown, noAnswerOf } from '../ctdb/tool/daemon.ts';
 import type { Environment } from '../ctdb/files/paths.ts';
 import { outputOf, runCtdb } from '../ctdb/tool/run.ts';
-import { patiently } from './plan.ts';
+import { patiently } from './read.ts';
 
 // The usual limits are made for monitoring. A change of the node can wait for a busy machine.
 const LEAST_TIMEOUT_MS = 15_000;

@@ -10,7 +10,7 @@ import { findRisks } from './member-risks.ts';
 import { hasOldNumbers } from './member-user.ts';
 import type { NodeFile } from './node-files.ts';
 import { findJournal } from './old-journal.ts';
-import { statIfPresent, textOf } from './plan.ts';
+import { statIfPresent, textOf } from './read.ts';
 import { findRestartObstacle, RESTART } from './restart.ts';
 import { doubt, repairable, type Risk } from './risk.ts';
 import { findExposed, findExposedBackups, findKeyUser, IF_STOLEN, type KeyUser } from './secrets.ts';

@@ -8,7 +8,7 @@ import { quote } from '../base/quote.ts';
 import { outputOf } from '../ctdb/tool/run.ts';
 import { FILES } from './layout.ts';
 import { type EtcdProgram, programIn } from './member-files.ts';
-import { readIfPresent } from './plan.ts';
+import { readIfPresent } from './read.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
 // Linux's own limit (path_resolution(7)).

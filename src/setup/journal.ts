@@ -8,7 +8,8 @@ import { SetupError } from '../base/errors.ts';
 import { EDITED_FILES, type EditedFile } from './ctdb-files.ts';
 import { makeDirectory, onPath, type Rights, writeAtomically } from './files.ts';
 import { FILES } from './layout.ts';
-import { backupsOf, readIfPresent } from './plan.ts';
+import { backupsOf } from './backups.ts';
+import { readIfPresent } from './read.ts';
 import { linesSetting, valueIn, withSettings } from './settings.ts';
 
 interface Change {

@@ -10,7 +10,7 @@ import { type Cluster, membersOf } from '../bundle/cluster.ts';
 import type { Bundle } from '../bundle/format.ts';
 import { onPath } from './files.ts';
 import { FILES, SERVICE, STATE_DIRECTORY } from './layout.ts';
-import { readIfPresent } from './plan.ts';
+import { readIfPresent } from './read.ts';
 import { dataDirectoryOf, dataPrefixOf } from './member-files.ts';
 
 /** The names in a directory; none if it does not exist. */

@@ -7,7 +7,7 @@ import { asDiagnostic, DiagnosticError, errorText } from '../base/errors.ts';
 import { outputOf } from '../ctdb/tool/run.ts';
 import { FILES } from './layout.ts';
 import { findDataPlace } from './member-data.ts';
-import { textOf } from './plan.ts';
+import { textOf } from './read.ts';
 import { type Risk, unlessNotRoot } from './risk.ts';
 import { findConflict } from './settings-conflict.ts';
 

@@ -21,7 +21,8 @@ import {
 } from './ctdb-files.ts';
 import { edit, emptyJournal, type Journal, laterBackupsOf, readJournal } from './journal.ts';
 import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, HEADER, SYSTEMD_DIRECTORY } from './layout.ts';
-import { backupsOf, readIfPresent } from './plan.ts';
+import { backupsOf } from './backups.ts';
+import { readIfPresent } from './read.ts';
 import { linesSetting } from './settings.ts';
 import { digestOf, isCredential, isFromRemoval, isMasked, noteWholeFile } from './whole-files.ts';
 

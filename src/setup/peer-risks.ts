@@ -2,7 +2,7 @@
 import { CLIENT_PORT, type Node, PEER_PORT, peerUrl } from '../bundle/cluster.ts';
 import { gatewayAt } from '../etcd/gateway.ts';
 import { FILES } from './layout.ts';
-import { textOf } from './plan.ts';
+import { textOf } from './read.ts';
 import { type Failure, failuresText, probePort } from './reach.ts';
 import { doubt, type Risk } from './risk.ts';
 import { type Version, versionAt } from './versions.ts';

@@ -1,18 +1,19 @@
-import { constants, existsSync, lstatSync, readdirSync, realpathSync, type Stats } from 'node:fs';
+import { constants, existsSync, realpathSync } from 'node:fs';
 import { access, link, realpath } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
+import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RunCommand } from '../base/command.ts';
 import type { Advice, Diagnostic } from '../base/diagnostic.ts';
 import { asDiagnostic, SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
-import { FileError, readFileInTime, statInTime } from '../base/read-file.ts';
 import { say } from '../cli/layout.ts';
 import { type Output, printable } from '../cli/output.ts';
 import { utf8Of } from '../config/text-file.ts';
 import { createLike } from './acl.ts';
+import { nextBackupOf } from './backups.ts';
 import { makeDirectory, onPath, removeFile, writeAtomically } from './files.ts';
 import { mustRun } from './must-run.ts';
+import { readIfPresent } from './read.ts';
 
 export interface Step {
   /** What it does, in the imperative. */
@@ -30,9 +31,6 @@ export interface FileOptions {
   readonly hasBackup?: boolean;
 }
 
-const LARGEST_FILE_BYTES = 1_048_576;
-const READ_ATTEMPTS = 5;
-
 function changedLines(
   before: string | Buffer,
   after: string | Buffer,
@@ -45,74 +43,6 @@ function changedLines(
   const [old, wanted] = [linesOf(before), linesOf(after)];
   return [...only('-', old, wanted), ...only('+', wanted, old)];
 }
-
-/** Repeats a read that was too slow. Its time limit is made for the helper, and is too short a reason to refuse a busy node. */
-export async function patiently<T>(read: () => Promise<T>, isSlow: (result: T) => boolean): Promise<T> {
-  for (let attempt = 1; ; attempt += 1) {
-    const result = await read();
-    if (attempt === READ_ATTEMPTS || !isSlow(result)) return result;
-  }
-}
-
-/**
- * What `ask` finds of a file; undefined only when there certainly is none. A link that leads nowhere, to the file or to one of its
- * directories, stands for a file on a file system that is not mounted.
- * @throws {SetupError}
- */
-async function ifPresent<T>(path: string, ask: () => Promise<T>): Promise<T | undefined> {
-  const unreadable = (why: string): SetupError =>
-    new SetupError(
-      'setup-file',
-      `cannot read ${quote(path)}: ${why}`,
-      'mount its file system or correct the path, and repeat the command',
-    );
-  const read = (): Promise<T | FileError> =>
-    ask().catch((error: unknown) => {
-      if (error instanceof FileError) return error;
-      throw error;
-    });
-  const result = await patiently(read, (one) => one instanceof FileError && one.why === 'hung');
-  if (!(result instanceof FileError)) return result;
-  if (result.why !== 'absent') throw unreadable(result.message);
-  for (let parent = dirname(path); !existsSync(parent); parent = dirname(parent))
-    if (lstatSync(parent, { throwIfNoEntry: false }) !== undefined)
-      throw unreadable(`${quote(parent)} is a symbolic link to nothing`);
-  return undefined;
-}
-
-/** @throws {SetupError} */
-export const readIfPresent = (path: string): Promise<Buffer | undefined> =>
-  ifPresent(path, async () => (await readFileInTime(path, LARGEST_FILE_BYTES)).bytes);
-
-/** Empty for a file that is not there. */
-export const textOf = async (path: string): Promise<string> => (await readIfPresent(path))?.toString() ?? '';
-
-/** @throws {SetupError} */
-export const statIfPresent = (path: string): Promise<Stats | undefined> =>
-  ifPresent(path, () => statInTime(path));
-
-/** The numbers of the backups of a file, the highest first. */
-function backupNumbersOf(path: string): number[] {
-  const names = existsSync(dirname(path)) ? readdirSync(dirname(path)) : [];
-  return names
-    .map((name) => /^(.*)\.~(\d+)~$/.exec(name) ?? [])
-    .filter(([, of]) => of === basename(path))
-    .map(([, , number]) => Number(number))
-    .sort((a, b) => b - a);
-}
-
-/** The backups under this very path, the newest first. `join` makes none that is a link. */
-export const backupsBeside = (path: string): string[] =>
-  backupNumbersOf(path)
-    .map((number) => `${path}.~${number}~`)
-    .filter((backup) => lstatSync(backup, { throwIfNoEntry: false })?.isFile());
-
-/** The backups of a file, the newest first. Those of a link are beside its target. */
-export const backupsOf = async (name: string): Promise<string[]> =>
-  backupsBeside(existsSync(name) ? await realpath(name) : name);
-
-/** The name that `cp --backup=numbered` gives the next one. */
-export const nextBackupOf = (path: string): string => `${path}.~${(backupNumbersOf(path)[0] ?? 0) + 1}~`;
 
 /** A path as the plan found it. Both are undefined if there is no file. */
 interface Found {

@@ -5,7 +5,7 @@ import { asDiagnostic } from '../base/errors.ts';
 import type { Cluster } from '../bundle/cluster.ts';
 import { findEtcd } from './etcd-program.ts';
 import { FILES, SERVICE } from './layout.ts';
-import { textOf } from './plan.ts';
+import { textOf } from './read.ts';
 import { checkVersions, readVersions } from './versions.ts';
 
 export const RESTART = ['while all other members are healthy, run', paste(`systemctl restart ${SERVICE}`)];

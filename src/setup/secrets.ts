@@ -16,7 +16,8 @@ import { onPath, type Rights } from './files.ts';
 import type { Journal } from './journal.ts';
 import { FILES } from './layout.ts';
 import { findOtherWith, findUser, type Ids, type MemberUser, NOBODY } from './member-user.ts';
-import { backupsBeside, backupsOf, readIfPresent, statIfPresent } from './plan.ts';
+import { backupsBeside, backupsOf } from './backups.ts';
+import { readIfPresent, statIfPresent } from './read.ts';
 import { isCredential } from './whole-files.ts';
 
 export const MEMBER_KEY_MODE = 0o640;

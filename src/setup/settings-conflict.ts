@@ -3,7 +3,7 @@ import { SetupError } from '../base/errors.ts';
 import { FILES } from './layout.ts';
 import { variableIn } from './member-data.ts';
 import { ANY_SOURCE } from './member-files.ts';
-import { readIfPresent } from './plan.ts';
+import { readIfPresent } from './read.ts';
 
 /**
  * etcd 3.6 exits if a setting has a value under both its names (server/embed/config.go, Validate).

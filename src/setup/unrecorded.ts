@@ -3,7 +3,7 @@ import { asDiagnostic, DiagnosticError } from '../base/errors.ts';
 import { ctdbFile, type Environment } from '../ctdb/files/paths.ts';
 import { EDITED_FILES } from './ctdb-files.ts';
 import { ADDRESS_DROP_IN, FILES, HEADER, STATE_DIRECTORY, SYSTEMD_DIRECTORY } from './layout.ts';
-import { readIfPresent, statIfPresent } from './plan.ts';
+import { readIfPresent, statIfPresent } from './read.ts';
 import { linesSetting, valueIn } from './settings.ts';
 
 // A masked unit is no regular file.

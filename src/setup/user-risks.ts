@@ -7,7 +7,7 @@ import { FILES, KEY_DIRECTORY, SERVICE } from './layout.ts';
 import { findDataPlace } from './member-data.ts';
 import { findGroupUsers, findOtherWith, hasOldNumbers, type Ids, type MemberUser } from './member-user.ts';
 import { findForeignData } from './moved-data.ts';
-import { statIfPresent } from './plan.ts';
+import { statIfPresent } from './read.ts';
 import { RESTART } from './restart.ts';
 import { doubt, repairable, type Risk } from './risk.ts';
 import { IF_STOLEN, type KeyUser } from './secrets.ts';

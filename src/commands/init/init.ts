@@ -23,7 +23,7 @@ import { expiryOf, formatBundle, formatCluster, readCluster } from '../../bundle
 import { formatFields } from '../../cli/layout.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
 import { makeDirectory, onPath, writeAtomically } from '../../setup/files.ts';
-import { statIfPresent } from '../../setup/plan.ts';
+import { statIfPresent } from '../../setup/read.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import {
   CA_REQUEST,

@@ -19,7 +19,8 @@ import {
   LEGACY_TUNABLES,
 } from '../../setup/ctdb-files.ts';
 import { edit, type Journal, undo } from '../../setup/journal.ts';
-import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import type { Plan } from '../../setup/plan.ts';
+import { readIfPresent } from '../../setup/read.ts';
 import { linesSetting } from '../../setup/settings.ts';
 import { readAsCtdbConf, readAsTunables, unreadableTunables } from './preview.ts';
 

@@ -7,7 +7,8 @@ import { setRights, writeAtomically } from '../../setup/files.ts';
 import type { Journal } from '../../setup/journal.ts';
 import { findUser } from '../../setup/member-user.ts';
 import type { NodeFile } from '../../setup/node-files.ts';
-import { type FileOptions, type Plan, statIfPresent } from '../../setup/plan.ts';
+import type { FileOptions, Plan } from '../../setup/plan.ts';
+import { statIfPresent } from '../../setup/read.ts';
 import { clientRightsFor, type KeyUser, MEMBER_KEY_MODE } from '../../setup/secrets.ts';
 import { isMasked, planWholeFile } from '../../setup/whole-files.ts';
 

@@ -6,7 +6,8 @@ import { findClosed, isPlain, obstacleAt } from '../../setup/access.ts';
 import { FILES, KEY_DIRECTORY, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
 import { type MemberUser, NO_WINBIND, NOBODY } from '../../setup/member-user.ts';
 import { mustRun } from '../../setup/must-run.ts';
-import { type Plan, statIfPresent } from '../../setup/plan.ts';
+import type { Plan } from '../../setup/plan.ts';
+import { statIfPresent } from '../../setup/read.ts';
 import { groupRisks } from '../../setup/user-risks.ts';
 import { isKeyFrom } from './files.ts';
 

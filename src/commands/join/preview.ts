@@ -11,7 +11,7 @@ import { readTunablesFiles } from '../../ctdb/tunables-files.ts';
 import type { Tunables } from '../../ctdb/tool/tunables.ts';
 import { mustReadCtdbConf } from '../../setup/ask-ctdb.ts';
 import { onPath } from '../../setup/files.ts';
-import { patiently } from '../../setup/plan.ts';
+import { patiently } from '../../setup/read.ts';
 
 /** Calls `read` with a copy of the file's directory. CTDB looks there for `debug script` and tunables.d too. */
 function withContent<T>(path: string, content: Buffer, read: (base: string) => Promise<T>): Promise<T> {

@@ -13,7 +13,9 @@ import type { Journal } from '../../setup/journal.ts';
 import { FILES, KEY_DIRECTORY, SERVICE } from '../../setup/layout.ts';
 import { NO_WINBIND } from '../../setup/member-user.ts';
 import { mustRun } from '../../setup/must-run.ts';
-import { backupsOf, nextBackupOf, type Plan, readIfPresent, statIfPresent } from '../../setup/plan.ts';
+import { backupsOf, nextBackupOf } from '../../setup/backups.ts';
+import type { Plan } from '../../setup/plan.ts';
+import { readIfPresent, statIfPresent } from '../../setup/read.ts';
 import {
   clientRightsFor,
   findBackups,

@@ -5,7 +5,8 @@ import { clientUrl, type Cluster, membersOf, type Node, nodeText, parseNodes } f
 import type { Bundle } from '../../bundle/format.ts';
 import { callGateway } from '../../etcd/gateway.ts';
 import { FILES } from '../../setup/layout.ts';
-import { type Plan, readIfPresent } from '../../setup/plan.ts';
+import type { Plan } from '../../setup/plan.ts';
+import { readIfPresent } from '../../setup/read.ts';
 import { memberOf, memberText, survey, type View } from './live-cluster.ts';
 
 /** The list of nodes since its last change, as on the command line of `init`. etcd's members do not show `ctdb-only` nodes. */
