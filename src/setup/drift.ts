@@ -9,7 +9,7 @@ import { dataDirectoryOf, type Place } from './member-files.ts';
 import { findRisks } from './member-risks.ts';
 import { hasOldNumbers } from './member-user.ts';
 import type { NodeFile } from './node-files.ts';
-import { findJournal } from './old-journal.ts';
+import { findJournal } from './installed.ts';
 import { statIfPresent, textOf } from './read.ts';
 import { findRestartObstacle, RESTART } from './restart.ts';
 import { doubt, repairable, type Risk } from './risk.ts';

@@ -19,7 +19,7 @@ import {
   LEGACY_TUNABLES,
   nodesTextOf,
 } from './ctdb-files.ts';
-import { edit, emptyJournal, type Journal, laterBackupsOf, readJournal } from './journal.ts';
+import { edit, emptyJournal, type Journal, laterBackupsOf } from './journal.ts';
 import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, HEADER, SYSTEMD_DIRECTORY } from './layout.ts';
 import { backupsOf } from './backups.ts';
 import { readIfPresent } from './read.ts';
@@ -51,7 +51,7 @@ async function originalOf(path: string, marks: readonly string[]): Promise<Buffe
 const writtenAtMs = async (path: string): Promise<number> =>
   (await stat(path).catch(() => undefined))?.mtimeMs ?? 0;
 
-async function inferLines(cluster: Cluster, env: Environment): Promise<Journal> {
+export async function inferLines(cluster: Cluster, env: Environment): Promise<Journal> {
   const journal = emptyJournal(cluster.id);
   // A machine without CTDB has no drop-in, and `join` has touched none of these files.
   if (!existsSync(`${SYSTEMD_DIRECTORY}/${ADDRESS_DROP_IN}`)) return journal;
@@ -115,7 +115,7 @@ async function findJoinedAtMs(): Promise<number> {
 }
 
 /** A backup has the mtime of the file that it was. Its ctime tells when it became a backup. */
-async function findEarlierBackups(env: Environment): Promise<string[]> {
+export async function findEarlierBackups(env: Environment): Promise<string[]> {
   const joinedAtMs = await findJoinedAtMs();
   const paths = [
     ...['nodes', ...Object.keys(EDITED_FILES)].map((name) => ctdbFile(env, name)),
@@ -126,7 +126,7 @@ async function findEarlierBackups(env: Environment): Promise<string[]> {
   return backups.filter((backup) => lstatSync(backup).ctimeMs < joinedAtMs);
 }
 
-async function inferWholeFiles(journal: Journal): Promise<void> {
+export async function inferWholeFiles(journal: Journal): Promise<void> {
   const infer = async (path: string, isOurs: (version: Version) => boolean): Promise<void> => {
     const versions = await versionsOf(path, await laterBackupsOf(journal, path));
     const before = versions[versions.findIndex(isOurs) - 1]?.content;
@@ -149,20 +149,4 @@ async function inferWholeFiles(journal: Journal): Promise<void> {
       ({ content, atMs }) =>
         isFromRemoval(content) || ([digest, ...current].includes(digestOf(content)) && atMs >= joinedAtMs),
     );
-}
-
-/** The cluster as of the last complete `join`. */
-export const readInstalled = async (): Promise<Cluster | undefined> =>
-  (await readIfPresent(FILES.installed)) && readCluster(FILES.installed);
-
-/** The journal of this node, whichever release has joined it. Its cluster ID is empty if no `join` has recorded one. */
-export async function findJournal(env: Environment): Promise<Journal> {
-  const stored = await readJournal();
-  const earlierBackups = stored?.earlierBackups ?? (await findEarlierBackups(env));
-  if (stored?.wholeFiles !== undefined) return { ...stored, wholeFiles: stored.wholeFiles, earlierBackups };
-  const installed = stored === undefined ? await readInstalled() : undefined;
-  const lines = stored ?? (installed === undefined ? emptyJournal('') : await inferLines(installed, env));
-  const journal = { ...lines, wholeFiles: {}, earlierBackups };
-  await inferWholeFiles(journal);
-  return journal;
 }

@@ -3,7 +3,7 @@ import { SetupError } from '../../base/errors.ts';
 import { ctdbFile } from '../../ctdb/files/paths.ts';
 import { explainWriteBehind, inspectWriteBehind, WRITE_BEHIND_ID } from '../../inspect/write-behind.ts';
 import type { Journal } from '../../setup/journal.ts';
-import { readInstalled } from '../../setup/old-journal.ts';
+import { readInstalled } from '../../setup/installed.ts';
 import type { Plan } from '../../setup/plan.ts';
 import { findUnrecorded } from '../../setup/unrecorded.ts';
 import type { CommandContext } from '../context.ts';

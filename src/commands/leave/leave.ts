@@ -15,7 +15,7 @@ import { removeFile } from '../../setup/files.ts';
 import { type Journal, laterBackupsOf, saveJournal } from '../../setup/journal.ts';
 import { ADDRESS_DROP_IN, FILES, HANDOVER_UNIT, SYSTEMD_DIRECTORY } from '../../setup/layout.ts';
 import { mustRun } from '../../setup/must-run.ts';
-import { findJournal } from '../../setup/old-journal.ts';
+import { findJournal } from '../../setup/installed.ts';
 import { Plan } from '../../setup/plan.ts';
 import { readUnit, requireRootAndSystemd } from '../../setup/systemd.ts';
 import { planOldHandoverUnit, planTakingBack } from '../../setup/whole-files.ts';
