@@ -41,7 +41,7 @@ export interface Drift {
   /** Its process has started before its user or group got a new number. */
   readonly hasOldNumbers: boolean;
   /** What to do instead of a restart of the member; undefined if it would come back. */
-  readonly findObstacle: () => Promise<Advice | undefined>;
+  readonly whyNoRestart: () => Promise<Advice | undefined>;
 }
 
 // A comment changes nothing for the node, and neither does an `unset` of etcdctl.sh in the administrator's shell.
@@ -134,7 +134,7 @@ export async function findDrift(
 
   // Two kinds of risk do not count against a restart: the one that it is advised for, and those that every restart ends.
   const faults = [...outdatedFiles, ...risks, ...ofUser.filter(({ restart }) => restart !== RESTART)];
-  const findObstacle = (own?: Risk): Promise<Advice | undefined> =>
+  const whyNoRestart = (own?: Risk): Promise<Advice | undefined> =>
     findRestartObstacle(
       faults.some((one) => one !== own),
       member.place.cluster,
@@ -142,7 +142,7 @@ export async function findDrift(
     );
   const withRestart = async (risk: Risk): Promise<Risk> =>
     risk.restart
-      ? { ...risk, remedy: [risk.remedy ?? [], (await findObstacle(risk)) ?? risk.restart] }
+      ? { ...risk, remedy: [risk.remedy ?? [], (await whyNoRestart(risk)) ?? risk.restart] }
       : risk;
   const userRisks = await Promise.all(ofUser.map(withRestart));
   return {
@@ -150,6 +150,6 @@ export async function findDrift(
     risks,
     userRisks,
     hasOldNumbers: user !== undefined && hasOldNumbers(user),
-    findObstacle,
+    whyNoRestart,
   };
 }

@@ -35,7 +35,7 @@ export const failuresText = (failures: readonly Failure[]): string =>
     .join(', ');
 
 /** Why a member does not serve this node; undefined when it does. */
-export const findObstacle = (url: string, { ca, client }: Credentials): Promise<string | undefined> =>
+export const whyNotServing = (url: string, { ca, client }: Credentials): Promise<string | undefined> =>
   countKeys(gatewayAt(url, ca, client), 'linearizable').then(
     () => undefined,
     (error: unknown) =>

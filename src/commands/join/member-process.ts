@@ -9,7 +9,7 @@ import { insisting } from '../../setup/ask-ctdb.ts';
 import { MEMBER_LOG, SERVICE } from '../../setup/layout.ts';
 import { type DataPlace, discardCommand, hasLog } from '../../setup/member-data.ts';
 import { mustRun } from '../../setup/must-run.ts';
-import { findObstacle, probePort } from '../../setup/reach.ts';
+import { probePort, whyNotServing } from '../../setup/reach.ts';
 import type { CommandContext } from '../context.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;
@@ -67,7 +67,7 @@ export async function refuseCrashingMember(
     if (member.isAsked) continue;
     // Not awaited: a member without a quorum keeps the call for longer than systemd takes to restart it.
     member.isAsked = true;
-    void findObstacle(clientUrl(bundle.node), bundle).then((obstacle) =>
+    void whyNotServing(clientUrl(bundle.node), bundle).then((obstacle) =>
       Object.assign(member, { serves: obstacle === undefined, isAsked: false }),
     );
   }

@@ -159,7 +159,7 @@ async function reportMember(
   warnOf(drift.userRisks);
   // The next new user or group can get an old number.
   if (!plan.isRestartDue && !drift.hasOldNumbers) return;
-  const obstacle = await drift.findObstacle();
+  const obstacle = await drift.whyNoRestart();
   if (obstacle === undefined) plan.isRestartDue = false;
   else warnOf(drift.risks);
   if (!drift.userRisks.some(({ restart }) => restart)) plan.next.push(obstacle ?? RESTART);
