@@ -40,11 +40,23 @@ const arrows = Object.entries(ARROWS).map(([folder, targets]) => ({
   },
 }));
 
+/** The folders of src/setup, from the bottom up. */
+const SETUP = ['node', 'journal', 'member', 'drift'];
+
+const setupArrows = SETUP.map((folder, nth) => ({
+  name: `setup-${folder}-imports`,
+  comment: `in src/setup, a folder may import only those before it: ${SETUP.join(', ')}`,
+  severity: 'error',
+  from: { path: `^src/setup/${folder}/` },
+  to: { path: '^src/setup/', pathNot: SETUP.slice(0, nth + 1).map((target) => `^src/setup/${target}/`) },
+}));
+
 const NETWORK = '^(node:)?(tls|http|http2|https|dns|dns/promises)$';
 
 export default {
   forbidden: [
     ...arrows,
+    ...setupArrows,
     {
       name: 'no-command-imports-another',
       comment: 'what commands share belongs in inspect, ctdb, cli, or a file directly in src/commands',

@@ -7,10 +7,10 @@ import { ConfigFile } from '../config/file.ts';
 import { parseLine } from '../config/line.ts';
 import { ctdbFile } from '../ctdb/files/paths.ts';
 import { PROFILES } from '../ctdb/profiles.ts';
-import { FILES } from '../setup/layout.ts';
-import { readSetting } from '../setup/member-data.ts';
-import { readIfPresent } from '../setup/read.ts';
-import { ownerOf } from '../setup/reach.ts';
+import { readSetting } from '../setup/member/data.ts';
+import { ownerOf } from '../setup/member/reach.ts';
+import { FILES } from '../setup/node/layout.ts';
+import { readIfPresent } from '../setup/node/read.ts';
 import type { CommandContext } from './context.ts';
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { DROP_IN_FILES } from '../../src/ctdb/files/drop-in.ts';
-import { ADDRESS_DROP_IN, FILES, SYSTEMD_DIRECTORY } from '../../src/setup/layout.ts';
+import { ADDRESS_DROP_IN, FILES, SYSTEMD_DIRECTORY } from '../../src/setup/node/layout.ts';
 
 /** Lays out what `join` leaves, and removes the package. test/systemd/migration.test.ts shows what systemd makes of it. */
 export async function assertRemovalAfterJoin(root, remove) {

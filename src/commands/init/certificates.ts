@@ -4,7 +4,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import { CA_CN, MEMBER_CN, type Node } from '../../bundle/cluster.ts';
-import { mustRun } from '../../setup/must-run.ts';
+import { mustRun } from '../../setup/node/must-run.ts';
 
 /** Both are PEM. */
 export interface KeyPair {

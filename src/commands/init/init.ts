@@ -22,8 +22,8 @@ import {
 import { expiryOf, formatBundle, formatCluster, readCluster } from '../../bundle/format.ts';
 import { formatFields } from '../../cli/layout.ts';
 import { type Args, PROGRAM } from '../../cli/table.ts';
-import { makeDirectory, onPath, writeAtomically } from '../../setup/files.ts';
-import { statIfPresent } from '../../setup/read.ts';
+import { makeDirectory, onPath, writeAtomically } from '../../setup/node/files.ts';
+import { statIfPresent } from '../../setup/node/read.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import {
   CA_REQUEST,

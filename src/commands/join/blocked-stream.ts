@@ -10,7 +10,7 @@ import { say } from '../../cli/layout.ts';
 import { PROGRAM } from '../../cli/table.ts';
 import { callGateway, type Gateway, type GatewayMember } from '../../etcd/gateway.ts';
 import { httpRequest } from '../../etcd/http.ts';
-import type { Plan } from '../../setup/plan.ts';
+import type { Plan } from '../../setup/node/plan.ts';
 import type { CommandContext } from '../context.ts';
 import { memberText, type View } from './live-cluster.ts';
 

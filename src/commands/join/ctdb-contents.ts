@@ -17,11 +17,11 @@ import {
   EDITED_FILES,
   hostsOf,
   LEGACY_TUNABLES,
-} from '../../setup/ctdb-files.ts';
-import { edit, type Journal, undo } from '../../setup/journal.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { readIfPresent } from '../../setup/read.ts';
-import { linesSetting } from '../../setup/settings.ts';
+} from '../../setup/journal/ctdb-files.ts';
+import { edit, type Journal, undo } from '../../setup/journal/journal.ts';
+import { linesSetting } from '../../setup/journal/settings.ts';
+import type { Plan } from '../../setup/node/plan.ts';
+import { readIfPresent } from '../../setup/node/read.ts';
 import { readAsCtdbConf, readAsTunables, unreadableTunables } from './preview.ts';
 
 /** What the content of each file depends on. */

@@ -2,15 +2,15 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { RunCommand } from '../../base/command.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { createLike, createWithoutAcl } from '../../setup/acl.ts';
-import { setRights, writeAtomically } from '../../setup/files.ts';
-import type { Journal } from '../../setup/journal.ts';
-import { findUser } from '../../setup/member-user.ts';
-import type { NodeFile } from '../../setup/node-files.ts';
-import type { FileOptions, Plan } from '../../setup/plan.ts';
-import { statIfPresent } from '../../setup/read.ts';
-import { clientRightsFor, type KeyUser, MEMBER_KEY_MODE } from '../../setup/secrets.ts';
-import { isMasked, planWholeFile } from '../../setup/whole-files.ts';
+import type { NodeFile } from '../../setup/drift/node-files.ts';
+import { clientRightsFor, type KeyUser, MEMBER_KEY_MODE } from '../../setup/drift/secrets.ts';
+import type { Journal } from '../../setup/journal/journal.ts';
+import { isMasked, planWholeFile } from '../../setup/journal/whole-files.ts';
+import { findUser } from '../../setup/member/user.ts';
+import { createLike, createWithoutAcl } from '../../setup/node/acl.ts';
+import { setRights, writeAtomically } from '../../setup/node/files.ts';
+import type { FileOptions, Plan } from '../../setup/node/plan.ts';
+import { statIfPresent } from '../../setup/node/read.ts';
 
 type Write = NonNullable<FileOptions['write']>;
 

@@ -3,12 +3,12 @@ import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { parseLockString } from '../../ctdb/files/lock-string.ts';
-import { readRunningLock } from '../../setup/ask-ctdb.ts';
-import type { Journal } from '../../setup/journal.ts';
-import { FILES } from '../../setup/layout.ts';
-import { unhurried } from '../../setup/must-run.ts';
-import { commonFilesOf } from '../../setup/node-files.ts';
-import type { Plan } from '../../setup/plan.ts';
+import { commonFilesOf } from '../../setup/drift/node-files.ts';
+import type { Journal } from '../../setup/journal/journal.ts';
+import { readRunningLock } from '../../setup/node/ask-ctdb.ts';
+import { FILES } from '../../setup/node/layout.ts';
+import { unhurried } from '../../setup/node/must-run.ts';
+import type { Plan } from '../../setup/node/plan.ts';
 import { clientKeyWriter, planFiles } from './files.ts';
 import { planRepairs } from './repairs.ts';
 

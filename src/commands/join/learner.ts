@@ -3,8 +3,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { errorText, SetupError } from '../../base/errors.ts';
 import { PEER_PORT, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { MEMBER_LOG } from '../../setup/layout.ts';
-import { type DataPlace, discardCommand } from '../../setup/member-data.ts';
+import { type DataPlace, discardCommand } from '../../setup/member/data.ts';
+import { MEMBER_LOG } from '../../setup/node/layout.ts';
 import type { CommandContext } from '../context.ts';
 import { changeMembers, memberOf, survey, surveyOthers, type View } from './live-cluster.ts';
 

@@ -4,8 +4,8 @@ import { errorText } from '../../base/errors.ts';
 import { clientUrl, membersOf, type Node, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { callGateway, countKeys, type Gateway, gatewayAt, type GatewayMember } from '../../etcd/gateway.ts';
-import { type Failure, failureAt } from '../../setup/reach.ts';
-import { type Version, versionAt } from '../../setup/versions.ts';
+import { type Failure, failureAt } from '../../setup/member/reach.ts';
+import { type Version, versionAt } from '../../setup/member/versions.ts';
 
 // etcd gives up on a proposal after 7 s.
 const CHANGE_TIMEOUT_MS = 10_000;

@@ -5,11 +5,11 @@ import { SetupError } from '../../base/errors.ts';
 import { clientUrl, PEER_PORT } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { outputOf } from '../../ctdb/tool/run.ts';
-import { insisting } from '../../setup/ask-ctdb.ts';
-import { MEMBER_LOG, SERVICE } from '../../setup/layout.ts';
-import { type DataPlace, discardCommand, hasLog } from '../../setup/member-data.ts';
-import { mustRun } from '../../setup/must-run.ts';
-import { probePort, whyNotServing } from '../../setup/reach.ts';
+import { type DataPlace, discardCommand, hasLog } from '../../setup/member/data.ts';
+import { probePort, whyNotServing } from '../../setup/member/reach.ts';
+import { insisting } from '../../setup/node/ask-ctdb.ts';
+import { MEMBER_LOG, SERVICE } from '../../setup/node/layout.ts';
+import { mustRun } from '../../setup/node/must-run.ts';
 import type { CommandContext } from '../context.ts';
 
 const COMMAND_TIMEOUT_MS = 10_000;

@@ -2,13 +2,13 @@
 import type { RunCommand } from '../../base/command.ts';
 import { asDiagnostic, SetupError } from '../../base/errors.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { findClosed, isPlain, obstacleAt } from '../../setup/access.ts';
-import { FILES, KEY_DIRECTORY, SERVICE, STATE_DIRECTORY } from '../../setup/layout.ts';
-import { type MemberUser, NO_WINBIND, NOBODY } from '../../setup/member-user.ts';
-import { mustRun } from '../../setup/must-run.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { statIfPresent } from '../../setup/read.ts';
-import { groupRisks } from '../../setup/user-risks.ts';
+import { findClosed, isPlain, obstacleAt } from '../../setup/drift/access.ts';
+import { groupRisks } from '../../setup/drift/user-risks.ts';
+import { type MemberUser, NO_WINBIND, NOBODY } from '../../setup/member/user.ts';
+import { FILES, KEY_DIRECTORY, SERVICE, STATE_DIRECTORY } from '../../setup/node/layout.ts';
+import { mustRun } from '../../setup/node/must-run.ts';
+import type { Plan } from '../../setup/node/plan.ts';
+import { statIfPresent } from '../../setup/node/read.ts';
 import { isKeyFrom } from './files.ts';
 
 /** A site can have lost either of user and group. */

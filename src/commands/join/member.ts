@@ -4,35 +4,35 @@ import { SetupError } from '../../base/errors.ts';
 import type { Cluster } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
-import { findDrift } from '../../setup/drift.ts';
-import { findEtcd } from '../../setup/etcd-program.ts';
-import { writeAtomically } from '../../setup/files.ts';
-import type { Journal } from '../../setup/journal.ts';
-import { FILES, SERVICE } from '../../setup/layout.ts';
+import { findDrift } from '../../setup/drift/drift.ts';
+import { commonFilesOf, memberFilesOf } from '../../setup/drift/node-files.ts';
+import type { Risk } from '../../setup/drift/risk.ts';
+import { findKeyUser } from '../../setup/drift/secrets.ts';
+import type { Journal } from '../../setup/journal/journal.ts';
+import { noteWholeFile, planWholeFile } from '../../setup/journal/whole-files.ts';
 import {
   checkDataPlace,
   discardCommand,
   findWayBack,
   hasBeenMember,
   hasLog,
-} from '../../setup/member-data.ts';
+} from '../../setup/member/data.ts';
 import {
   bootstrapText,
   closedBootstrapText,
   type EtcdProgram,
   programIn,
   settingsText,
-} from '../../setup/member-files.ts';
-import { mustRun, unhurried } from '../../setup/must-run.ts';
-import { commonFilesOf, memberFilesOf } from '../../setup/node-files.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { RESTART } from '../../setup/restart.ts';
-import type { Risk } from '../../setup/risk.ts';
-import { findKeyUser } from '../../setup/secrets.ts';
-import { findConflict } from '../../setup/settings-conflict.ts';
-import { readUnit } from '../../setup/systemd.ts';
-import { checkGuessedEtcd, checkVersions, readVersions } from '../../setup/versions.ts';
-import { noteWholeFile, planWholeFile } from '../../setup/whole-files.ts';
+} from '../../setup/member/files.ts';
+import { findEtcd } from '../../setup/member/program.ts';
+import { RESTART } from '../../setup/member/restart.ts';
+import { findConflict } from '../../setup/member/settings-conflict.ts';
+import { checkGuessedEtcd, checkVersions, readVersions } from '../../setup/member/versions.ts';
+import { writeAtomically } from '../../setup/node/files.ts';
+import { FILES, SERVICE } from '../../setup/node/layout.ts';
+import { mustRun, unhurried } from '../../setup/node/must-run.ts';
+import type { Plan } from '../../setup/node/plan.ts';
+import { readUnit } from '../../setup/node/systemd.ts';
 import type { CommandContext } from '../context.ts';
 import { memberKeyWriter, planFiles } from './files.ts';
 import { isStillLearner, promote } from './learner.ts';

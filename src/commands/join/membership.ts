@@ -7,11 +7,11 @@ import { errorText, SetupError } from '../../base/errors.ts';
 import { hasFirstMembers, membersOf, PEER_PORT, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { GatewayMember } from '../../etcd/gateway.ts';
-import { STATE_DIRECTORY } from '../../setup/layout.ts';
-import type { Bootstrap, EtcdProgram } from '../../setup/member-files.ts';
-import type { Plan, Step } from '../../setup/plan.ts';
-import { type Failure, failuresText } from '../../setup/reach.ts';
-import { checkVersions, versionAt } from '../../setup/versions.ts';
+import type { Bootstrap, EtcdProgram } from '../../setup/member/files.ts';
+import { type Failure, failuresText } from '../../setup/member/reach.ts';
+import { checkVersions, versionAt } from '../../setup/member/versions.ts';
+import { STATE_DIRECTORY } from '../../setup/node/layout.ts';
+import type { Plan, Step } from '../../setup/node/plan.ts';
 import type { CommandContext } from '../context.ts';
 import { untilStreamUnblocked } from './blocked-stream.ts';
 import {

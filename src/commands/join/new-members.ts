@@ -2,8 +2,8 @@
 import { SetupError } from '../../base/errors.ts';
 import { clientUrl, type Cluster, membersOf, type Node, peerUrl } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { failuresText } from '../../setup/reach.ts';
+import { failuresText } from '../../setup/member/reach.ts';
+import type { Plan } from '../../setup/node/plan.ts';
 import { memberOf, survey, type View } from './live-cluster.ts';
 
 const namesText = (nodes: readonly Node[]): string => nodes.map(({ name }) => name).join(', ');

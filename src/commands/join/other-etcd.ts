@@ -6,8 +6,8 @@ import { paste } from '../../base/diagnostic.ts';
 import { SetupError, systemReason } from '../../base/errors.ts';
 import { CLIENT_PORT, type Node, PEER_PORT } from '../../bundle/cluster.ts';
 import { callGateway, countKeys } from '../../etcd/gateway.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { readUnit } from '../../setup/systemd.ts';
+import type { Plan } from '../../setup/node/plan.ts';
+import { readUnit } from '../../setup/node/systemd.ts';
 
 const DEFAULT_ETCD = { url: `http://127.0.0.1:${CLIENT_PORT}`, timeoutMs: 5_000 };
 

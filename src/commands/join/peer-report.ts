@@ -1,8 +1,8 @@
 /** Tells which peers the member on this node does not reach. */
 import { membersOf, PEER_PORT } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { failuresText } from '../../setup/reach.ts';
+import { failuresText } from '../../setup/member/reach.ts';
+import type { Plan } from '../../setup/node/plan.ts';
 import { probePeers } from './live-cluster.ts';
 
 /** A member that waits for its peers does not answer its clients, so every other message would name their port. */

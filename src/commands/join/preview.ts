@@ -7,11 +7,11 @@ import { SetupError } from '../../base/errors.ts';
 import { PROGRAM } from '../../cli/table.ts';
 import type { CtdbConf } from '../../ctdb/files/conf.ts';
 import { ctdbFile, type Environment } from '../../ctdb/files/paths.ts';
-import { readTunablesFiles } from '../../ctdb/tunables-files.ts';
 import type { Tunables } from '../../ctdb/tool/tunables.ts';
-import { mustReadCtdbConf } from '../../setup/ask-ctdb.ts';
-import { onPath } from '../../setup/files.ts';
-import { patiently } from '../../setup/read.ts';
+import { readTunablesFiles } from '../../ctdb/tunables-files.ts';
+import { mustReadCtdbConf } from '../../setup/node/ask-ctdb.ts';
+import { onPath } from '../../setup/node/files.ts';
+import { patiently } from '../../setup/node/read.ts';
 
 /** Calls `read` with a copy of the file's directory. CTDB looks there for `debug script` and tunables.d too. */
 function withContent<T>(path: string, content: Buffer, read: (base: string) => Promise<T>): Promise<T> {

@@ -6,23 +6,23 @@ import type { Stats } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { RunCommand } from '../../base/command.ts';
 import { asDiagnostic } from '../../base/errors.ts';
-import { findRefused, isAllowedByMode, isPlain } from '../../setup/access.ts';
-import { hasAcl } from '../../setup/acl.ts';
-import { onPath, resolved, setRights } from '../../setup/files.ts';
-import type { Journal } from '../../setup/journal.ts';
-import { FILES, KEY_DIRECTORY, SERVICE } from '../../setup/layout.ts';
-import { NO_WINBIND } from '../../setup/member-user.ts';
-import { mustRun } from '../../setup/must-run.ts';
-import { backupsOf, nextBackupOf } from '../../setup/backups.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { readIfPresent, statIfPresent } from '../../setup/read.ts';
+import { findRefused, isAllowedByMode, isPlain } from '../../setup/drift/access.ts';
 import {
   clientRightsFor,
   findBackups,
   isGroupReading,
   type KeyUser,
   MEMBER_KEY_MODE,
-} from '../../setup/secrets.ts';
+} from '../../setup/drift/secrets.ts';
+import type { Journal } from '../../setup/journal/journal.ts';
+import { NO_WINBIND } from '../../setup/member/user.ts';
+import { hasAcl } from '../../setup/node/acl.ts';
+import { backupsOf, nextBackupOf } from '../../setup/node/backups.ts';
+import { onPath, resolved, setRights } from '../../setup/node/files.ts';
+import { FILES, KEY_DIRECTORY, SERVICE } from '../../setup/node/layout.ts';
+import { mustRun } from '../../setup/node/must-run.ts';
+import type { Plan } from '../../setup/node/plan.ts';
+import { readIfPresent, statIfPresent } from '../../setup/node/read.ts';
 import { memberKeyWriter, narrowClientKey, writeForRoot } from './files.ts';
 
 interface Repairing {

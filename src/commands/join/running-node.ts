@@ -5,9 +5,9 @@ import { canonicalAddress, CTDB_PORT, type Node } from '../../bundle/cluster.ts'
 import type { Bundle } from '../../bundle/format.ts';
 import { readNodeStatus } from '../../ctdb/tool/node-status.ts';
 import type { GatewayMember } from '../../etcd/gateway.ts';
-import { insisting } from '../../setup/ask-ctdb.ts';
-import { FILES } from '../../setup/layout.ts';
-import { probePort } from '../../setup/reach.ts';
+import { probePort } from '../../setup/member/reach.ts';
+import { insisting } from '../../setup/node/ask-ctdb.ts';
+import { FILES } from '../../setup/node/layout.ts';
 import { knownNodesOf, nodeName } from '../node-name.ts';
 import { DISABLE_CTDB } from '../nodes-down.ts';
 import { survey } from './live-cluster.ts';

@@ -2,10 +2,10 @@
 import { SetupError } from '../../base/errors.ts';
 import { ctdbFile } from '../../ctdb/files/paths.ts';
 import { explainWriteBehind, inspectWriteBehind, WRITE_BEHIND_ID } from '../../inspect/write-behind.ts';
-import type { Journal } from '../../setup/journal.ts';
-import { readInstalled } from '../../setup/installed.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { findUnrecorded } from '../../setup/unrecorded.ts';
+import { readInstalled } from '../../setup/journal/installed.ts';
+import type { Journal } from '../../setup/journal/journal.ts';
+import { findUnrecorded } from '../../setup/journal/unrecorded.ts';
+import type { Plan } from '../../setup/node/plan.ts';
 import type { CommandContext } from '../context.ts';
 import { acceptedIn } from './ctdb-contents.ts';
 

@@ -4,9 +4,9 @@ import { errorText, SetupError } from '../../base/errors.ts';
 import { clientUrl, type Cluster, membersOf, type Node, nodeText, parseNodes } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import { callGateway } from '../../etcd/gateway.ts';
-import { FILES } from '../../setup/layout.ts';
-import type { Plan } from '../../setup/plan.ts';
-import { readIfPresent } from '../../setup/read.ts';
+import { FILES } from '../../setup/node/layout.ts';
+import type { Plan } from '../../setup/node/plan.ts';
+import { readIfPresent } from '../../setup/node/read.ts';
 import { memberOf, memberText, survey, type View } from './live-cluster.ts';
 
 /** The list of nodes since its last change, as on the command line of `init`. etcd's members do not show `ctdb-only` nodes. */

@@ -3,9 +3,9 @@ import { paste } from '../../../base/diagnostic.ts';
 import { formatDuration } from '../../../cli/output.ts';
 import { PROGRAM } from '../../../cli/table.ts';
 import type { Probe } from '../../../inspect/endpoint.ts';
-import { faultOf, nameInLine, shortName } from '../../../inspect/tls/certificate.ts';
 import type { Facts } from '../../../inspect/facts.ts';
-import { FILES } from '../../../setup/layout.ts';
+import { faultOf, nameInLine, shortName } from '../../../inspect/tls/certificate.ts';
+import { FILES } from '../../../setup/node/layout.ts';
 import { type Finding, type Findings, finding, note, ok, warning } from '../finding.ts';
 
 // Two weeks are enough for a renewal by hand. Automatic renewals come earlier.

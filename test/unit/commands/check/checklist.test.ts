@@ -8,7 +8,7 @@ import { EtcdError } from '../../../../src/base/errors.ts';
 import { runChecks } from '../../../../src/commands/check/checklist.ts';
 import { needsAction } from '../../../../src/commands/check/finding.ts';
 import { DEFAULT_TUNABLES } from '../../../../src/ctdb/tool/tunables.ts';
-import { FILES } from '../../../../src/setup/layout.ts';
+import { FILES } from '../../../../src/setup/node/layout.ts';
 import { Authority } from '../../../support/certificates.ts';
 import { healthyFacts, HELPER, LOCK_STRING, setLockString } from '../../../support/facts.ts';
 import { GUIDE_IDS } from '../../../support/failure-guide.ts';
