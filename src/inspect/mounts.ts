@@ -10,6 +10,9 @@ export interface Mount {
   readonly type: string;
 }
 
+/** By their points. A site with a dataset for each user has thousands. */
+export type Mounts = ReadonlyMap<string, Mount>;
+
 const LOCAL_TYPE = /^(ext\d|xfs|btrfs|zfs|tmpfs|overlay)$/;
 // Linux's own limit for one path.
 const MOST_LINKS = 40;
@@ -17,16 +20,18 @@ const MOST_LINKS = 40;
 const unescaped = (text: string): string =>
   text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)));
 
-/** A mount hides the earlier ones at and below its point. */
-const mountAt = (path: string, mounts: readonly Mount[]): Mount | undefined =>
-  mounts.findLast(({ point }) => `${path}/`.startsWith(join(point, '/')));
+const mountAt = (path: string, mounts: Mounts): Mount | undefined =>
+  mounts.get(path) ?? (path === dirname(path) ? undefined : mountAt(dirname(path), mounts));
 
-/** The mounts in the text of proc_pid_mountinfo(5) that no other hides. */
-export function parseMounts(mountinfo: string): Mount[] {
+/** The mounts in the text of proc_pid_mountinfo(5) that no other hides. Each hides the earlier ones at and below its point. */
+export function parseMounts(mountinfo: string): Mounts {
   const all = [...mountinfo.matchAll(/^\S+ \S+ (\S+) (\S+) (\S+) .*? - (\S+)/gm)].map(
     ([, device = '', root = '', point = '', type = '']) => ({ device, root, point: unescaped(point), type }),
   );
-  return all.filter((mount) => mountAt(mount.point, all) === mount);
+  const seen = new Map<string, Mount>();
+  for (const mount of all.reverse())
+    if (mountAt(mount.point, seen) === undefined) seen.set(mount.point, mount);
+  return seen;
 }
 
 function targetOf(path: string): string | undefined {
@@ -38,7 +43,7 @@ function targetOf(path: string): string | undefined {
 }
 
 /** Like realpath(3), up to the first file system that is not local. */
-function followLinks(path: string, mounts: readonly Mount[]): string {
+function followLinks(path: string, mounts: Mounts): string {
   const names = path.split('/');
   let [reached, links] = ['/', 0];
   while (names.length > 0 && links < MOST_LINKS) {
@@ -54,10 +59,10 @@ function followLinks(path: string, mounts: readonly Mount[]): string {
   return join(reached, ...names);
 }
 
-/** The mount that has this absolute path of smb.conf, and those below it. A variable such as `%U` stands for any name. */
-export function mountsOf(path: string, mounts: readonly Mount[]): Mount[] {
+/** Tells the mount that has this absolute path of smb.conf, and those below it. A variable such as `%U` stands for any name. */
+export function usedBy(path: string, mounts: Mounts): (mount: Mount) => boolean {
   const [, fixed = path, start = ''] = /^([^%]*\/)([^%/]*)%/.exec(path) ?? [];
   const directory = followLinks(fixed, mounts);
-  const own = mountAt(directory, mounts);
-  return mounts.filter((mount) => mount === own || mount.point.startsWith(join(directory, '/') + start));
+  const [own, below] = [mountAt(directory, mounts), join(directory, '/') + start];
+  return (mount) => mount === own || mount.point.startsWith(below);
 }

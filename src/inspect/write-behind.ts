@@ -6,7 +6,7 @@ import { errorText } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { outputOf } from '../ctdb/tool/run.ts';
-import { type Mount, mountsOf, parseMounts } from './mounts.ts';
+import { type Mount, type Mounts, parseMounts, usedBy } from './mounts.ts';
 import { namesOf, readShares } from './shares.ts';
 
 export interface WriteBehind {
@@ -50,17 +50,17 @@ export async function inspectWriteBehind(
   run: RunCommand,
   mountinfo = '/proc/self/mountinfo',
 ): Promise<WriteBehind> {
-  let mounts: Mount[];
+  let mounts: Mounts;
   try {
     mounts = parseMounts(await readFile(mountinfo, 'utf8'));
   } catch (error) {
     return { caching: [], unknown: errorText(error) };
   }
-  const gluster = mounts.filter(({ type }) => type === 'fuse.glusterfs');
+  const gluster = [...mounts.values()].reverse().filter(({ type }) => type === 'fuse.glusterfs');
   if (gluster.length === 0) return { caching: [] };
   const [shares, caches] = await Promise.all([
     readShares(run, 'path =|sync always|strict sync'),
-    Promise.all(gluster.map(async (mount) => ({ mount, ...(await readCache(mount, mounts, run)) }))),
+    Promise.all(gluster.map(async (mount) => ({ mount, ...(await readCache(mount, gluster, run)) }))),
   ]);
   // Without such a mount, the shares do not matter.
   const doubtful = caches.filter(({ volume, unknown }) => (volume ?? unknown) !== undefined);
@@ -73,8 +73,8 @@ export async function inspectWriteBehind(
     const isSynced = valueOf('sync always') === 'Yes' && valueOf('strict sync') !== 'No';
     if (share === 'global' || !hasMount || isSynced) return [];
     if (!path.startsWith('/')) return [{ share, unknown: `the path of [${share}] is ${quote(path)}` }];
-    const used = mountsOf(path, mounts);
-    return doubtful.filter(({ mount }) => used.includes(mount)).map((cache) => ({ share, ...cache }));
+    const isUsed = usedBy(path, mounts);
+    return doubtful.filter(({ mount }) => isUsed(mount)).map((cache) => ({ share, ...cache }));
   });
   return {
     caching: found.flatMap(({ share, volume }) => (volume === undefined ? [] : { share, volume })),

@@ -13,8 +13,9 @@ const USUAL_DIRECTORIES = [
   '/usr/local/samba/bin',
 ];
 
-// The longest output is the table of nodes of CTDB, with up to 70 bytes a node.
-const MOST_OUTPUT_BYTES = 65_536;
+// The longest output is the list of Samba's shares, with about 100 bytes a share.
+const MOST_OUTPUT_BYTES = 1_048_576;
+const MOST_ERROR_BYTES = 65_536;
 
 /**
  * timeout(1) of coreutils. It finds the program in PATH, so a directory that hangs does not stop this process. It ends the
@@ -65,7 +66,10 @@ function runProgram(env: NodeJS.ProcessEnv, words: string[], limitMs: number): P
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const [stdout, stderr] = [collect(child.stdout), collect(child.stderr)];
+  const [stdout, stderr] = [
+    collect(child.stdout, MOST_OUTPUT_BYTES),
+    collect(child.stderr, MOST_ERROR_BYTES),
+  ];
   const killGroup = (): void => {
     process.off('exit', killGroup);
     try {
@@ -98,10 +102,11 @@ function runProgram(env: NodeJS.ProcessEnv, words: string[], limitMs: number): P
  * Collects the output of a pipe up to the limit. The rest is read and dropped, so that the command does not block.
  * @param stream undefined when no descriptor was left for it
  */
-function collect(stream: NodeJS.ReadableStream | undefined): () => string {
+function collect(stream: NodeJS.ReadableStream | undefined, mostBytes: number): () => string {
   let output = Buffer.alloc(0);
   stream?.on('data', (chunk: Buffer) => {
-    output = Buffer.concat([output, chunk.subarray(0, MOST_OUTPUT_BYTES - output.length)]);
+    if (output.length < mostBytes)
+      output = Buffer.concat([output, chunk.subarray(0, mostBytes - output.length)]);
   });
   return () => output.toString('utf8');
 }

@@ -42,7 +42,7 @@ async function inspect(smbConf, mounts = [gluster('files')], links = {}) {
 }
 
 const A = '[a]; path = @/files/a';
-const MANY = Array.from({ length: 3_000 }, (_, index) => `[s${index}]; path = @/files/s`).join(' ');
+const many = (length) => Array.from({ length }, (_, index) => `[s${index}]; path = @/other/s`).join(' ');
 
 for (const [name, wanted, ...site] of [
   ['a share on the mount', 'a:vol', A],
@@ -96,14 +96,17 @@ for (const [name, wanted, ...site] of [
   ['an empty volfile', '?', A, [gluster('files', '')]],
   ['[homes] without a path', 'a:vol ?', `[homes] ${A}`],
   ['[homes] with a path', 'homes:vol', '[homes]; path = @/files/%S'],
-  ['more shares than the output holds', '?', MANY],
+  ['thousands of shares', 'a:vol', `${many(3_000)} ${A}`],
+  ['more shares than the output holds', '?', many(40_000)],
   ['a testparm that fails', '?', undefined],
   ['the same with write-behind off', '', undefined, [gluster('files', OFF)]],
 ])
   test(`${name} gives "${wanted}"`, async () => assert.equal(await inspect(...site), wanted));
 
-test('without a mount of GlusterFS, no program runs', async () => {
+// Comparing each mount with all others would take minutes.
+test('among many mounts without GlusterFS, no program runs', async () => {
   const mountinfo = `${await temporaryDirectory('mounts')}/mountinfo`;
-  writeFileSync(mountinfo, '2 1 0:9 / /srv/glusterfs rw - fuse.ceph-fuse fuse.glusterfs rw\n');
+  const line = (_, nth) => `${nth} 1 0:9 / /srv/glusterfs/${nth} rw - fuse.ceph-fuse fuse.glusterfs rw\n`;
+  writeFileSync(mountinfo, Array.from({ length: 50_000 }, line).join(''));
   assert.deepEqual(await inspectWriteBehind(assert.fail, mountinfo), { caching: [] });
 });

@@ -150,10 +150,10 @@ test('a command that a signal ends is reported so', async () => {
   assert.deepEqual(await run('suicide'), { kind: 'killed', signal: 'SIGKILL' });
 });
 
-test('of a flood of output only the first 64 KiB are kept', async () => {
+test('of a flood of output only the first MiB is kept', async () => {
   script('flood', 'head -c 10000000 /dev/zero | tr "\\0" x');
   const outcome = await run('flood');
-  assert.equal(stdoutOf(outcome).length, 65_536);
+  assert.equal(stdoutOf(outcome).length, 1_048_576);
 });
 
 test('a command for which no descriptor is left fails, and leaves no listener', async () => {
