@@ -38,10 +38,16 @@ export async function ownNodeOf(cluster: Cluster): Promise<Node | 'none' | 'unkn
   );
 }
 
+/** `accept_warnings` says nothing of an etcd: `join` can ask for it before it writes the rest. */
+function isSetting(text: string): boolean {
+  const line = parseLine(text);
+  return line !== undefined && ('id' in line || line.name !== 'accept_warnings');
+}
+
 /** The package installs a sample that has only comments. A file that cannot be read is left to the loader, which says why. */
 export const isConfigured = (path: string): Promise<boolean> =>
   readIfPresent(path).then(
-    (bytes) => (bytes?.toString().split(/[\r\n]/) ?? []).some((line) => parseLine(line) !== undefined),
+    (bytes) => (bytes?.toString().split(/[\r\n]/) ?? []).some(isSetting),
     () => true,
   );
 

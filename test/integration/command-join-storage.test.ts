@@ -52,7 +52,9 @@ describe("GlusterFS's write-behind", { skip: lacks('sandbox') || NEEDS_FUSE.skip
 
   test('can be accepted before the first join, which adds its own entry, and leave takes only that back', async () => {
     using node = await nodeOnGluster();
-    await node.run(`${ACCEPT}; ${node.join}`);
+    await node.run(`${ACCEPT}; ${node.join} --prepare`);
+    assert.deepEqual(await verdictsOf(node, /^(joined|warn|name)-/), ['warning joined-prepared']);
+    await node.run(node.join);
     assert.match(
       await node.run('cat /etc/ctdb/etcd'),
       new RegExp(`^accept_warnings = version-bug, ${ID}$`, 'm'),
