@@ -26,6 +26,8 @@ import { RIGHTS_CASES } from '../support/rights-cases.ts';
 
 const modes = (node, names) => node.run(`cd ${KEYS}; stat -c '%a %U:%G' ${names} | xargs`);
 
+const ONLY_OLD_UNIT = /joined-outdated [^,]+\/ctdb-etcd\.service$/;
+
 /** Asserts that `join` and its dry run refuse alike, and change no file. Resolves to what they say. */
 async function refusalOf(node) {
   const files = await node.files();
@@ -53,7 +55,7 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
     });
 
   for (const release of [RELEASE_1_10_1, RELEASE_1_11])
-    test(`raise no warning after a renewal by ${release.version}`, { skip: release.lacking }, async () => {
+    test(`are not warned of after a renewal by ${release.version}`, { skip: release.lacking }, async () => {
       using node = await joined(undefined, release);
       await node.run(`cd ${KEYS}; chgrp users client.pem; chmod 640 client.pem`);
       await node.renew();
@@ -62,7 +64,7 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
       // That release takes the group from the new key, and leaves it to the backup.
       if (release === RELEASE_1_10_1)
         await node.run(`cd ${KEYS}; chgrp users client.pem; chmod 640 client.pem`);
-      assert.deepEqual(await findings(node), []);
+      await assertWarned(node, ONLY_OLD_UNIT);
       await node.run(node.join);
       assert.equal(await modes(node, 'client.pem *.pem.~1~'), '640 root:users 600 root:root 600 root:root\n');
     });
@@ -260,7 +262,9 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
         await node.run(`${first}; ${node.join} 2>&1`),
         /(update|create) \S+member\.pem[^]*"daemon".* processes.*\[joined-at-risk\]/,
       );
-    await node.run('gpasswd --members root ctdb-etcd');
+    await node.run('gpasswd --members root ctdb-etcd; useradd -g ctdb-etcd mon');
+    await assertWarned(node, /member\.pem.* users: "mon"/);
+    await node.run('usermod -g users mon');
     assert.deepEqual(await findings(node), []);
   });
 

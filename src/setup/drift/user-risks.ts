@@ -52,7 +52,7 @@ export async function groupRisks(run: RunCommand): Promise<Risk[]> {
     {
       message: `the group ${SERVICE} reads ${FILES.member}, and has other users: ${users.map(quote).join(', ')}`,
       remedy: [
-        `${IF_STOLEN}; empty the group, and then end all processes of those users, because a process keeps its groups; for a local group, run`,
+        `${IF_STOLEN}; empty the group, and then end all processes of those users, because a process keeps its groups; change a primary group with usermod -g, and for the other users of a local group, run`,
         paste(`gpasswd --members '' ${SERVICE}`),
       ],
     },

@@ -1,6 +1,8 @@
 /** The member's user and group. The unit finds each by its name, and a member that runs keeps the numbers of its start. */
 import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import type { RunCommand } from '../../base/command.ts';
+import { onPath } from '../node/files.ts';
 import { SERVICE } from '../node/layout.ts';
 import { failureOf } from '../node/must-run.ts';
 
@@ -25,6 +27,7 @@ export const NO_WINBIND = '_NO_WINBINDD=1';
 /** The kernel's overflow number, which owns no file. */
 export const NOBODY = 65_534;
 
+const PASSWD = '/etc/passwd';
 const TIMEOUT_MS = 3_000;
 // getent(1)
 const NOT_FOUND = 2;
@@ -60,13 +63,19 @@ export async function findOtherWith(
 }
 
 /**
- * The users whom a site has added to the member's group. They can read its key, as root can anyway.
+ * The users whom a site has put into the member's group. They can read its key, as root can anyway.
+ * The group does not list those whose primary group it is. Only local ones are found: to list a directory's users can take minutes.
  * @throws {SetupError}
  */
-export const findGroupUsers = async (run: RunCommand): Promise<string[]> =>
-  ((await findEntry(run, 'group'))?.[3]?.trim().split(',') ?? []).filter(
+export async function findGroupUsers(run: RunCommand): Promise<string[]> {
+  const [, , gid, listed = ''] = (await findEntry(run, 'group')) ?? [];
+  if (gid === undefined) return [];
+  const passwd = await onPath(PASSWD, () => readFile(PASSWD, 'utf8'));
+  const primary = passwd.match(new RegExp(`^[^:\\n]+(?=:[^:]*:\\d+:${gid}:)`, 'gm')) ?? [];
+  return [...new Set([...listed.trim().split(','), ...primary])].filter(
     (name) => !['', 'root', SERVICE].includes(name),
   );
+}
 
 /**
  * @param pid that of the member; 0 if none runs
