@@ -474,8 +474,16 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     assert.match((await findings(fs1)).join('\n'), /^note [^\n]*2380$/);
     await fs1.run('ip rule delete pref 2');
 
+    // No other finding advises a restart meanwhile.
+    await dropPrivileges(fs1);
+    await fs1.run(`${RENUMBER_GROUP}; ${fs1.join}`);
+    const said = async () => (await fs1.try('ctdb_etcd_lock check')).stdout;
+    assert.match(await said(), RESTART);
+    await fs2.run('iptables -A INPUT -p tcp --syn --dport 2380 -j REJECT');
+    assert.doesNotMatch(await said(), RESTART);
+
     await fs2.stopMember();
-    assert.deepEqual(await findings(fs1), []);
+    assert.doesNotMatch((await findings(fs1)).join(), /2380/);
   });
 
   test('without root, gets notes for what only root can find out', async () => {

@@ -150,7 +150,7 @@ async function reportMember(
   { run, env }: CommandContext,
 ): Promise<void> {
   const files = [...commonFilesOf(place.cluster), ...memberFilesOf(place, program)];
-  const member = { place, program: program.path, pid, hasAnswered: false };
+  const member = { place, program: program.path, pid, hasAnswered: false, peers: [] };
   const drift = await findDrift(files, member, { run: unhurried(run), env });
   const warnOf = (risks: readonly Risk[]): void => {
     for (const { message, remedy, isRepairable } of risks)

@@ -2,6 +2,7 @@
 import type { RunCommand } from '../../base/command.ts';
 import type { Advice } from '../../base/diagnostic.ts';
 import { asDiagnostic, DiagnosticError } from '../../base/errors.ts';
+import type { Node } from '../../bundle/cluster.ts';
 import type { Environment } from '../../ctdb/files/paths.ts';
 import { findJournal } from '../journal/installed.ts';
 import type { Journal } from '../journal/journal.ts';
@@ -13,6 +14,7 @@ import { FILES, SERVICE } from '../node/layout.ts';
 import { statIfPresent, textOf } from '../node/read.ts';
 import { findRisks } from './member-risks.ts';
 import type { NodeFile } from './node-files.ts';
+import { findPeerRisks } from './peer-risks.ts';
 import { doubt, repairable, type Risk } from './risk.ts';
 import { findExposed, findExposedBackups, findKeyUser, IF_STOLEN, type KeyUser } from './secrets.ts';
 import { findUserRisks } from './user-risks.ts';
@@ -30,11 +32,13 @@ export interface Member {
   readonly pid: number;
   /** It has just answered a call, for which it has read its key. */
   readonly hasAnswered: boolean;
+  /** The other members that have just answered on their port for clients. */
+  readonly peers: readonly Node[];
 }
 
 export interface Drift {
   readonly outdatedFiles: readonly string[];
-  /** Of the files, and of the member's program and disk. */
+  /** Of the files, and of the member's program, disk and peers. */
   readonly risks: readonly Risk[];
   /** Of the member's user. */
   readonly userRisks: readonly Risk[];
@@ -119,6 +123,8 @@ export async function findDrift(
 ): Promise<Drift> {
   const { run } = machine;
   const standard = dataDirectoryOf(member.place);
+  // It can take seconds, so it runs beside all the rest.
+  const ofPeers = findPeerRisks(member.place.node, member.peers);
   const [found, needs] = await Promise.all([
     findKeyUser(run, member.pid).catch(asDiagnostic),
     findRisks(run, member.program, standard),
@@ -130,7 +136,7 @@ export async function findDrift(
       ? doubt(`which numbers the user and the group ${SERVICE} have`)(found)
       : findUserRisks(user, member.hasAnswered, standard, run),
   ]);
-  const risks = [...ofFiles, ...needs];
+  const risks = [...ofFiles, ...needs, ...(await ofPeers)];
 
   // Two kinds of risk do not count against a restart: the one that it is advised for, and those that every restart ends.
   const faults = [...outdatedFiles, ...risks, ...ofUser.filter(({ restart }) => restart !== RESTART)];

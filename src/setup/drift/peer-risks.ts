@@ -9,7 +9,6 @@ import { doubt, type Risk } from './risk.ts';
 
 const ABOUT = 'whether the member reaches its peers';
 
-/** @param peers the other members that have just answered on their port for clients */
 export const findPeerRisks = (own: Node, peers: readonly Node[]): Promise<Risk[]> =>
   peers.length === 0 ? Promise.resolve([]) : probe(own, peers).catch(doubt(ABOUT));
 
