@@ -243,7 +243,9 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
     for (let cluster = 1; cluster <= 2; cluster += 1) {
       await site.init(...ROLES['with CTDB and a member']);
       await node.run('gpasswd --members root,daemon ctdb-etcd');
-      await node.run(/gpasswd [^[\n]*/.exec(await refusalOf(node))[0]);
+      const said = await refusalOf(node);
+      assert.equal(said.includes('stolen'), cluster === 2);
+      await node.run(/gpasswd [^[\n]*/.exec(said)[0]);
       await node.run(
         `${node.join}; ! setpriv --reuid=daemon --regid=daemon --init-groups cat ${KEYS}/member.pem`,
       );

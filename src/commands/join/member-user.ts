@@ -41,7 +41,8 @@ export async function checkNewMember(
   user: MemberUser,
   run: RunCommand,
 ): Promise<void> {
-  const [shared] = isKeyFrom(ca, await plan.read(FILES.member)) ? [] : await groupRisks(run);
+  const key = await plan.read(FILES.member);
+  const [shared] = isKeyFrom(ca, key) ? [] : await groupRisks(run, key !== undefined);
   if (shared !== undefined) throw new SetupError('join-rights', shared.message, shared.remedy);
   // What cannot be found out refuses nothing. The report after the steps asks again, and warns of it.
   const closed = await findLastingObstacle(user, run).catch(asDiagnostic);

@@ -44,15 +44,18 @@ function lostUserRisk({ uid, gid }: MemberUser): Risk {
   );
 }
 
-/** @throws {SetupError} */
-export async function groupRisks(run: RunCommand): Promise<Risk[]> {
+/**
+ * @param hasKey false before the first key, which nobody can have stolen
+ * @throws {SetupError}
+ */
+export async function groupRisks(run: RunCommand, hasKey = true): Promise<Risk[]> {
   const users = await findGroupUsers(run);
   if (users.length === 0) return [];
   return [
     {
-      message: `the group ${SERVICE} reads ${FILES.member}, and has other users: ${users.map(quote).join(', ')}`,
+      message: `the group ${SERVICE} ${hasKey ? 'reads' : 'would read'} ${FILES.member}, and has other users: ${users.map(quote).join(', ')}`,
       remedy: [
-        `${IF_STOLEN}; empty the group, and then end all processes of those users, because a process keeps its groups; change a primary group with usermod -g, and for the other users of a local group, run`,
+        `${hasKey ? `${IF_STOLEN}; ` : ''}empty the group, and then end all processes of those users, because a process keeps its groups; change a primary group with usermod -g, and for the other users of a local group, run`,
         paste(`gpasswd --members '' ${SERVICE}`),
       ],
     },
