@@ -22,6 +22,11 @@ export class FileError extends Error {
   }
 }
 
+/** Such a file can be intact, so no remedy may replace it. */
+export const isForbidden = (error: unknown): boolean =>
+  error instanceof FileError && error.why === 'forbidden';
+export const AS_OWNER = 'repeat the command as a user who may read it, such as root';
+
 // In milliseconds. The configuration and the files that it names are read one after the other, and the answer to CTDB is
 // due 4 s after the start.
 const LIMIT_MS = 1_500;

@@ -9,7 +9,7 @@ import { stat } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { errorText, SetupError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
-import { readFileInTime } from '../base/read-file.ts';
+import { AS_OWNER, isForbidden, readFileInTime } from '../base/read-file.ts';
 import { shellWord } from '../base/shell-word.ts';
 import { utf8Of } from '../config/text-file.ts';
 import { type Cluster, type Node, nodeText, parseName, parseNodes, parseProfile } from './cluster.ts';
@@ -147,6 +147,7 @@ async function read<T>(
     const message = `cannot use ${quote(path)}: ${errorText(error)}`;
     if (error instanceof LaterFormat)
       throw new SetupError('setup-format', message, 'upgrade ctdb_etcd_lock on this machine');
+    if (isForbidden(error)) throw new SetupError('setup-file', message, AS_OWNER);
     throw new SetupError('setup-damaged', message, remedy);
   }
 }

@@ -240,13 +240,20 @@ test('a second run at the same time is refused', async () => {
 for (const [what, setUp, directory, cause] of [
   ['may not be made', 'chmod 500 .', 'keys', /permission denied/],
   ['may not be written', 'mkdir -m 500 keys', 'keys', /permission denied/],
+  ['is behind a closed one', 'mkdir -m 0 keys', 'keys/new', /permission denied.* as a user/],
+  ...['cluster.json', 'ca-key.pem'].map((name) => [
+    `has a closed ${name}`,
+    `"$0" init --name FILES --out keys a=10.0.0.1 &>said; chmod 0 keys/${name}`,
+    'keys',
+    /permission denied.* as a user/,
+  ]),
   ['is in a working directory that was deleted', 'rmdir "$PWD"', 'keys', /working directory/],
   ['is a link to nothing', 'ln -s nowhere keys', 'keys', /link to nothing/],
   ['is behind a link to nothing', 'ln -s nowhere keys', 'keys/new', /link to nothing/],
   ['is below a file', 'touch keys', 'keys/new', /not a directory/],
 ])
   test(`a directory that ${what} is named with the cause`, async () => {
-    const confined = process.getuid() === 0 ? 'setpriv --bounding-set -dac_override' : '';
+    const confined = process.getuid() === 0 ? 'setpriv --bounding-set -dac_override,-dac_read_search' : '';
     const script = `${setUp}; exec ${confined} "$0" init --name FILES --out ${directory} a=10.0.0.1`;
     const cwd = await temporaryDirectory('init');
     const { status, stderr } = await run('bash', ['-ec', script, helperProgram()], { cwd });

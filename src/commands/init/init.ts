@@ -8,7 +8,7 @@ import { paste } from '../../base/diagnostic.ts';
 import { errorText, SetupError, systemReason } from '../../base/errors.ts';
 import { clusterIdText } from '../../base/ids.ts';
 import { quote } from '../../base/quote.ts';
-import { readFileInTime } from '../../base/read-file.ts';
+import { AS_OWNER, isForbidden, readFileInTime } from '../../base/read-file.ts';
 import {
   bootstrapIdOf,
   CLIENT_PORT,
@@ -138,7 +138,9 @@ async function readCa(path: string, cluster: Cluster | undefined, nowMs: number)
     }
     return certificate.toString();
   } catch (error) {
-    throw new SetupError('init-ca', `cannot use the CA in ${quote(path)}: ${errorText(error)}`, remedy);
+    const message = `cannot use the CA in ${quote(path)}: ${errorText(error)}`;
+    if (isForbidden(error)) throw new SetupError('setup-file', message, AS_OWNER);
+    throw new SetupError('init-ca', message, remedy);
   }
 }
 

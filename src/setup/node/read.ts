@@ -3,7 +3,7 @@ import { existsSync, lstatSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
-import { FileError, readFileInTime, statInTime } from '../../base/read-file.ts';
+import { AS_OWNER, FileError, isForbidden, readFileInTime, statInTime } from '../../base/read-file.ts';
 
 const LARGEST_FILE_BYTES = 1_048_576;
 const READ_ATTEMPTS = 5;
@@ -22,12 +22,10 @@ export async function patiently<T>(read: () => Promise<T>, isSlow: (result: T) =
  * @throws {SetupError}
  */
 async function ifPresent<T>(path: string, ask: () => Promise<T>): Promise<T | undefined> {
-  const unreadable = (why: string): SetupError =>
-    new SetupError(
-      'setup-file',
-      `cannot read ${quote(path)}: ${why}`,
-      'mount its file system or correct the path, and repeat the command',
-    );
+  const unreadable = (
+    why: string,
+    remedy = 'mount its file system or correct the path, and repeat the command',
+  ): SetupError => new SetupError('setup-file', `cannot read ${quote(path)}: ${why}`, remedy);
   const read = (): Promise<T | FileError> =>
     ask().catch((error: unknown) => {
       if (error instanceof FileError) return error;
@@ -35,6 +33,7 @@ async function ifPresent<T>(path: string, ask: () => Promise<T>): Promise<T | un
     });
   const result = await patiently(read, (one) => one instanceof FileError && one.why === 'hung');
   if (!(result instanceof FileError)) return result;
+  if (isForbidden(result)) throw unreadable(result.message, AS_OWNER);
   if (result.why !== 'absent') throw unreadable(result.message);
   for (let parent = dirname(path); !existsSync(parent); parent = dirname(parent))
     if (lstatSync(parent, { throwIfNoEntry: false }) !== undefined)
