@@ -38,10 +38,15 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
       await assertMended(node, /^warning joined-at-risk/);
     });
 
-    test(`${role} is not one that the previous release has set up`, { skip: PREVIOUS.lacking }, async () => {
-      using node = await joined(list, PREVIOUS);
-      assert.deepEqual(await findings(node), []);
-    });
+    test(
+      `${role} from the previous release lacks only the member's new unit`,
+      { skip: PREVIOUS.lacking },
+      async () => {
+        using node = await joined(list, PREVIOUS);
+        if (role !== 'without a member') await assertMended(node, /outdated [^,]+\/ctdb-etcd\.service$/);
+        assert.deepEqual(await findings(node), []);
+      },
+    );
   }
 
   test("has another node's drop-in or settings until join", async () => {
@@ -277,6 +282,7 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
       ['group', /to the group "other",/],
     ]) {
       await node.run(`cp /run/passwd /run/group /etc; sed -i s/^ctdb-etcd:/other:/ /etc/${file}`);
+      if (file === 'passwd') await node.run('usermod -g users other');
       assert.match((await findings(node)).join('\n'), says);
       // Before join, the member would not come back.
       for (const command of ['ctdb_etcd_lock check', `${node.join} --dry-run`])

@@ -66,7 +66,7 @@ describe(`a cluster of release ${PREVIOUS.version}`, { skip: PREVIOUS.lacking },
     await writer.during(t, () => typeIn(workplace, block));
   }
 
-  /** Afterwards all nodes run the program of that package, and serve. */
+  /** Afterwards all nodes run the program of that package, serve, and are well. */
   async function install(t, deb, workplace) {
     for (const node of site.nodes) await sourceOf(node);
     const leader = site.node((await site.state()).holder);
@@ -81,6 +81,7 @@ describe(`a cluster of release ${PREVIOUS.version}`, { skip: PREVIOUS.lacking },
       assert.equal(await node.run('sha256sum </proc/$(pgrep -x ctdb_etcd_fence)/exe'), `${checksum}  -\n`);
       assert.equal(await node.run('systemctl list-units --quiet --failed "ctdb*" "smbd*"'), '');
       await site.writeThrough(node);
+      await node.until('ctdb_etcd_lock check --brief | grep "^All is well"');
     }
 
     const others = site.nodes.filter((node) => node !== leader);
