@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { built, DEB } from '../package/built.ts';
 import { pageBlock } from '../support/page-blocks.ts';
-import { Machine } from './machine.ts';
+import { firstLoggedAtMs, ip, Machine } from './machine.ts';
 
 const README = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
 const commandsOf = (block) => block.trim().replace(/ *#.*/g, '').split('\n');
@@ -203,6 +203,30 @@ describe('Debian 13 with --etcd', () => {
   after(destroyAll);
 
   firstDay(' --etcd /opt/etcd/usr/bin/etcd');
+
+  test('while a node is off, the raft leader logs that under its own name, and not each dropped message', async () => {
+    const flood = /sending buffer is full/;
+    const statuses = JSON.parse(
+      await nodes[0].run('. /etc/ctdb-etcd/etcdctl.sh; etcdctl endpoint status -w json'),
+    );
+    const leader = nodes[statuses.findIndex(({ Status }) => Status.leader === Status.header.member_id)];
+    const [other, off] = nodes.filter((node) => node !== leader);
+    const failures = `printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' |
+      openssl s_client -quiet -connect ${leader.address}:2379 -cert /etc/ctdb-etcd/client.pem 2>/dev/null |
+      awk '/^etcd_network_peer_sent_failures_total/ { sum += $2 } END { print sum + 0 }'`;
+    const [earlier, offMs] = [Number(await leader.run(failures)), Date.now()];
+    await ip(`link set ${off.name} nomaster`);
+    // Far more than the attempts to connect, so most of them are dropped messages.
+    await leader.until(`[ $(${failures}) -gt ${earlier + 100} ]`);
+    await leader.until(`journalctl -t etcd -S @${Date.now() / 1_000} | grep -F ${off.address}:2380`);
+    assert.deepEqual(await leader.loggedAtMs(flood, offMs), []);
+
+    for (const node of [leader, other])
+      await node.run(`mkdir /etc/systemd/system/ctdb-etcd.service.d
+        printf '[Service]\\nLogFilterPatterns=\\n' >/etc/systemd/system/ctdb-etcd.service.d/all.conf
+        systemctl daemon-reload; systemctl restart ctdb-etcd`);
+    await firstLoggedAtMs([leader, other], flood, offMs);
+  });
 });
 
 describe('IPv6, the fast profile, a node without a member and a member without CTDB', () => {
