@@ -95,6 +95,28 @@ describe('a lost mount of GlusterFS', () => {
     test(`${title}: the address moves, and no acknowledged file is lost`, (t) =>
       assertSurvives(t, loss, '/srv/files/share'));
 
+  test('a second file system is taken down while a client of another share stays connected', async () => {
+    const onAll = (script) => Promise.all(nodes.map((one) => one.run(script)));
+    await onAll(`mkdir /srv/old; echo 'none /srv/old tmpfs mode=777 0 0' >>/etc/fstab; mount /srv/old
+      cp /etc/samba/smb.conf .; printf '[old]\npath = /srv/old\n' >>/etc/samba/smb.conf; smbcontrol smbd reload-config`);
+    await onAll(pageBlock('sh share-unit').replace('/srv/files', '/srv/files /srv/old'));
+    const toShare = (name) => smbclient(OWN_ADDRESS).replace('/files', `/${name}`);
+    await client.until(`${toShare('old')} -c ls`);
+    for (const name of ['files', 'old']) {
+      await client.run(`systemd-run --unit ${name} --same-dir \
+        sh -c '(until [ -e go ]; do sleep 0.2; done; echo tcon old) | ${toShare(name)} >${name}.said 2>&1'`);
+      await node.until(`smbstatus --shares | grep -w ^${name}`);
+    }
+
+    await onAll('cp smb.conf /etc/samba');
+    await follow(node, 'close-share');
+    await node.until('! smbstatus --shares | grep -w ^old');
+    assert.match(await client.until('touch go; grep tcon files.said'), /NT_STATUS_BAD_NETWORK_NAME/);
+    for (const one of nodes) await follow(one, 'share-unit');
+    await onAll("umount /srv/old; sed -i '/srv.old/d' /etc/fstab");
+    await share.assertAllServe();
+  });
+
   describe('on a site that shares the mount point itself', () => {
     before(async () => {
       for (const one of nodes)
