@@ -487,6 +487,11 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
     assert.match(await said(), RESTART);
     await fs2.run('iptables -A INPUT -p tcp --syn --dport 2380 -j REJECT');
     assert.doesNotMatch(await said(), RESTART);
+    const joinSays = () => fs1.run(`${fs1.join} 2>&1`);
+    await fs1.run(`echo >>${UNIT}`);
+    assert.doesNotMatch(await joinSays(), RESTART);
+    await fs2.run('iptables -F');
+    assert.match(await joinSays(), RESTART);
 
     await fs2.stopMember();
     assert.doesNotMatch((await findings(fs1)).join(), /2380/);

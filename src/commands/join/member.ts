@@ -1,7 +1,7 @@
 /** The node's etcd member. A running member is never restarted: another one may be down, and the quorum would go. */
 import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
-import type { Cluster } from '../../bundle/cluster.ts';
+import { type Cluster, membersOf } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
 import type { Args } from '../../cli/table.ts';
 import { findDrift } from '../../setup/drift/drift.ts';
@@ -150,7 +150,9 @@ async function reportMember(
   { run, env }: CommandContext,
 ): Promise<void> {
   const files = [...commonFilesOf(place.cluster), ...memberFilesOf(place, program)];
-  const member = { place, program: program.path, pid, hasAnswered: false, peers: [] };
+  // Only a member that has run before these steps is advised to restart.
+  const peers = pid === 0 ? [] : membersOf(place.cluster).filter(({ name }) => name !== place.node.name);
+  const member = { place, program: program.path, pid, hasAnswered: false, peers };
   const drift = await findDrift(files, member, { run: unhurried(run), env });
   const warnOf = (risks: readonly Risk[]): void => {
     for (const { message, remedy, isRepairable } of risks)

@@ -32,7 +32,7 @@ export interface Member {
   readonly pid: number;
   /** It has just answered a call, for which it has read its key. */
   readonly hasAnswered: boolean;
-  /** The other members that have just answered on their port for clients. */
+  /** The other members to try. One that is down is no risk, but takes seconds. */
   readonly peers: readonly Node[];
 }
 
