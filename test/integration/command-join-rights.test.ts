@@ -266,7 +266,22 @@ describe('the rights of the keys', { skip: lacks('sandbox'), concurrency: 2 }, (
       );
     await node.run('gpasswd --members root ctdb-etcd; useradd -g ctdb-etcd mon');
     await assertWarned(node, /member\.pem.* users: "mon"/);
-    await node.run('usermod -g users mon');
+    await node.run('usermod -g users mon; groupadd -o -g $(id -g ctdb-etcd) -U mon twin');
+    await assertWarned(node, /member\.pem.* users: "mon"/);
+    await node.run(`gpasswd --members '' twin; echo "#old:x:4000:$(id -g ctdb-etcd)::/:" >>/etc/passwd`);
+    assert.deepEqual(await findings(node), []);
+  });
+
+  test('of a first key wait if the new group gets a number that a user has kept', async () => {
+    using site = await makeSite();
+    await site.init(...ROLES['with CTDB and a member']);
+    const node = await site.addLoneNode();
+    await node.run('useradd --system --user-group gone; useradd -g gone mon; userdel gone; groupdel -f gone');
+    const { status, stderr } = await node.try(node.join);
+    assert.equal(status, 2);
+    assert.match(stderr, /"mon".*\[join-rights]/s);
+    await node.run(`test ! -e ${KEYS}/member.pem; usermod -g users mon; ${node.join}`);
+    await node.untilServing();
     assert.deepEqual(await findings(node), []);
   });
 

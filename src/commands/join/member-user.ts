@@ -21,18 +21,26 @@ function commandsFor({ uid, gid }: MemberUser): string[][] {
 /**
  * At its next start, the unit hands the member's files to their new numbers.
  * @param isRepair the member has run before
+ * @param refuseShared for a group that is made here: it can get a number that a user already has as primary group
  */
-export function planUser(plan: Plan, user: MemberUser, isRepair: boolean, run: RunCommand): void {
+export function planUser(
+  plan: Plan,
+  user: MemberUser,
+  isRepair: boolean,
+  run: RunCommand,
+  refuseShared?: () => Promise<void>,
+): void {
   for (const words of commandsFor(user))
     plan.steps.push({
       text: `run ${words.join(' ')}`,
-      apply: () => mustRun(run, 'env', NO_WINBIND, ...words),
+      apply: () => mustRun(run, 'env', NO_WINBIND, ...words).then(refuseShared),
       isRepair,
     });
 }
 
 /**
  * Only for a member without data. Any other gets warnings, so that its certificate can always be renewed.
+ * @returns its test of the group
  * @throws {SetupError} when others would read a new key, or the member could not
  */
 export async function checkNewMember(
@@ -40,13 +48,17 @@ export async function checkNewMember(
   { ca }: Bundle,
   user: MemberUser,
   run: RunCommand,
-): Promise<void> {
+): Promise<() => Promise<void>> {
   const key = await plan.read(FILES.member);
-  const [shared] = isKeyFrom(ca, key) ? [] : await groupRisks(run, key !== undefined);
-  if (shared !== undefined) throw new SetupError('join-rights', shared.message, shared.remedy);
+  const refuseShared = async (): Promise<void> => {
+    const [shared] = isKeyFrom(ca, key) ? [] : await groupRisks(run, key !== undefined);
+    if (shared !== undefined) throw new SetupError('join-rights', shared.message, shared.remedy);
+  };
+  await refuseShared();
   // What cannot be found out refuses nothing. The report after the steps asks again, and warns of it.
   const closed = await findLastingObstacle(user, run).catch(asDiagnostic);
   if (closed?.id === 'join-rights') throw closed;
+  return refuseShared;
 }
 
 /** A closed directory that no step of `join` opens. */

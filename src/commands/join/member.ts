@@ -102,8 +102,8 @@ export async function planMember(
     });
   const pid = isNew ? 0 : unit.pid;
   const user = await findKeyUser(unhurried(run), pid);
-  if (isNew) await checkNewMember(plan, bundle, user, unhurried(run));
-  planUser(plan, user, !isNew, run);
+  const refuseShared = isNew ? await checkNewMember(plan, bundle, user, unhurried(run)) : undefined;
+  planUser(plan, user, !isNew, run, refuseShared);
   const write = memberKeyWriter(user, unhurried(run));
   const changed = await planFiles(plan, journal, memberFilesOf(bundle, program), bundle, write);
   await planRepairs(plan, journal, user, unhurried(run));

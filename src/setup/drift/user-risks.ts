@@ -55,7 +55,7 @@ export async function groupRisks(run: RunCommand, hasKey = true): Promise<Risk[]
     {
       message: `the group ${SERVICE} ${hasKey ? 'reads' : 'would read'} ${FILES.member}, and has other users: ${users.map(quote).join(', ')}`,
       remedy: [
-        `${hasKey ? `${IF_STOLEN}; ` : ''}empty the group, and then end all processes of those users, because a process keeps its groups; change a primary group with usermod -g, and for the other users of a local group, run`,
+        `${hasKey ? `${IF_STOLEN}; ` : ''}empty the group and any other with its number, and then end all processes of those users, because a process keeps its groups; change a primary group with usermod -g, and for the other users of a local group, run`,
         paste(`gpasswd --members '' ${SERVICE}`),
       ],
     },

@@ -27,7 +27,6 @@ export const NO_WINBIND = '_NO_WINBINDD=1';
 /** The kernel's overflow number, which owns no file. */
 export const NOBODY = 65_534;
 
-const PASSWD = '/etc/passwd';
 const TIMEOUT_MS = 3_000;
 // getent(1)
 const NOT_FOUND = 2;
@@ -62,17 +61,25 @@ export async function findOtherWith(
   return name === SERVICE ? undefined : name;
 }
 
+/** The fields of each entry. Like glibc, this skips comments. */
+async function readEntries(path: string): Promise<string[][]> {
+  const text = await onPath(path, () => readFile(path, 'utf8'));
+  return (text.match(/^[ \t]*[^#\s].*/gm) ?? []).map((line) => line.trim().split(':'));
+}
+
 /**
  * The users whom a site has put into the member's group. They can read its key, as root can anyway.
- * The group does not list those whose primary group it is. Only local ones are found: to list a directory's users can take minutes.
+ * The group lists neither those whose primary group it is, nor those of another group with its number.
+ * Of these, only local ones are found: to list a directory's users can take minutes.
  * @throws {SetupError}
  */
 export async function findGroupUsers(run: RunCommand): Promise<string[]> {
   const [, , gid, listed = ''] = (await findEntry(run, 'group')) ?? [];
   if (gid === undefined) return [];
-  const passwd = await onPath(PASSWD, () => readFile(PASSWD, 'utf8'));
-  const primary = passwd.match(new RegExp(`^[^:\\n]+(?=:[^:]*:\\d+:${gid}:)`, 'gm')) ?? [];
-  return [...new Set([...listed.trim().split(','), ...primary])].filter(
+  const [users, groups] = await Promise.all([readEntries('/etc/passwd'), readEntries('/etc/group')]);
+  const primary = users.filter((user) => user[3] === gid).map(([name = '']) => name);
+  const others = groups.filter((group) => group[2] === gid).flatMap(([, , , names = '']) => names.split(','));
+  return [...new Set([...listed.trim().split(','), ...primary, ...others])].filter(
     (name) => !['', 'root', SERVICE].includes(name),
   );
 }
