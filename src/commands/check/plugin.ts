@@ -52,15 +52,17 @@ export function pluginResult(
 const FIRST = ['ctdb-fenced', 'ctdb-recovery-fails'];
 // These stay until CTDB is stopped on all nodes, or etcd is upgraded, and must not take the room of what is new.
 const LAST = ['ctdb-identity', 'version-bug'];
+// The event script only logs these, so they must not take the room of a warning on which it acts.
+const YIELDING = ['joined-outdated', 'joined-at-risk'];
 
 /**
- * Those of `FIRST`, then the texts of problems, then of warnings with `UNKNOWNS` at their end, then those of `LAST`.
- * Without any, the text names the holder of the lock, and the fence.
+ * Those of `FIRST`, then the texts of problems, then of warnings with `YIELDING` and `UNKNOWNS` at their end,
+ * then those of `LAST`. Without any, the text names the holder of the lock, and the fence.
  */
 function textsOf(findings: readonly Finding[], facts: Facts): string[] {
   const rank = ({ verdict, id }: Finding): number =>
     FIRST.includes(id) ? -1 : ['problem', 'warning'].indexOf(verdict) + LAST.indexOf(id) + 1;
-  const doubt = ({ id }: Finding): number => Number(UNKNOWNS.includes(id));
+  const doubt = ({ id }: Finding): number => (UNKNOWNS.includes(id) ? 2 : Number(YIELDING.includes(id)));
   const urgent = findings.filter(needsAction).toSorted((a, b) => rank(a) - rank(b) || doubt(a) - doubt(b));
   if (urgent.length === 0)
     return [

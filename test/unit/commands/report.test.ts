@@ -117,4 +117,7 @@ test('what could not be found out does not take the room of a warning in the lin
   const shown = (...ids) => pluginResult(healthyFacts(), ids.map(warning), run).line.match(/\[[\w-]+]/g);
   assert.deepEqual(shown('ctdb-unknown', 'fence-unknown', 'ctdb-no-bans'), ['[ctdb-no-bans]']);
   assert.deepEqual(shown('ctdb-identity', 'ctdb-unknown'), ['[ctdb-unknown]']);
+  // Nor does what the event script only logs, and every node has during an upgrade.
+  assert.deepEqual(shown('joined-outdated', 'joined-at-risk', 'ctdb-timeout'), ['[ctdb-timeout]']);
+  assert.deepEqual(shown('ctdb-unknown', 'joined-at-risk'), ['[joined-at-risk]']);
 });
