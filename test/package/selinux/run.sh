@@ -46,6 +46,19 @@ policy_module() {
   semodule_package -o "$2" -m "$module" -f "$1.fc"
 }
 
+# Usage: run_scriptlet ROOT TAG COUNT; runs a script of the RPM, with Debian's name for the policy.
+run_scriptlet() {
+  inside "$1" sh -c "$(rpm -qp --nosignature --qf "%{$2}" dist/ctdb-etcd-lock-selinux-*.noarch.rpm |
+    sed 's/targeted/default/g; s|/usr/share/selinux/packages|/root/story|')" sh "$3"
+}
+
+# Usage: expect_labels ROOT TEXT; compares the labels of ports that are not the policy's own.
+expect_labels() {
+  local labels
+  labels=$(inside "$1" semanage port -l -C -n -S default | xargs)
+  [ "$labels" = "$2" ] || fail "the RPM's script has left the labels \"$labels\", want \"$2\""
+}
+
 put_story_in() {
   local root=$1 here=$1/root/story story=test/package/selinux
   mkdir -p "$here"
@@ -56,10 +69,16 @@ put_story_in() {
   policy_module $story/ctdbd_as_on_fedora "$here/ctdbd_as_on_fedora.pp"
 
   inside "$root" dpkg --install /root/story/package.deb
-  inside "$root" semodule -n -s default -X 200 -i /root/story/ctdb_etcd_lock.pp -i /root/story/ctdbd_as_on_fedora.pp
-  # What the RPM's script does, and what the manual says for other ports.
-  printf 'port -a -t ctdb_etcd_port_t -p tcp %s\n' 2379 2380 2381 >"$here/ports"
-  inside "$root" semanage import -N -S default -f /root/story/ports
+  inside "$root" semanage port -a -N -S default -t http_port_t -p tcp 2380
+  run_scriptlet "$root" POSTIN 1
+  expect_labels "$root" 'ctdb_etcd_port_t tcp 2379 http_port_t tcp 2380'
+  run_scriptlet "$root" POSTUN 0
+  expect_labels "$root" 'http_port_t tcp 2380'
+  inside "$root" semanage port -d -N -S default -p tcp 2380
+  run_scriptlet "$root" POSTIN 1
+  inside "$root" semodule -n -s default -X 200 -i /root/story/ctdbd_as_on_fedora.pp
+  # What the manual says for other ports.
+  inside "$root" semanage port -a -N -S default -t ctdb_etcd_port_t -p tcp 2381
 
   printf '127.0.0.1 localhost\n' >"$root/etc/hosts"
   printf '127.0.0.1\n' >"$root/etc/ctdb/nodes"
@@ -139,7 +158,7 @@ boot() {
     con=null con0=null,fd:1 ssl=null ssl0=null,fd:3 </dev/null >"$work/console" 2>&1 3>"$work/story"
 }
 
-export -f make_image put_story_in inside policy_module boot say fail
+export -f make_image put_story_in run_scriptlet expect_labels inside policy_module boot say fail
 export work base mode contexts checkout cache
 unshare --mount --propagation private bash -euo pipefail -c make_image
 say "booting, $mode"
