@@ -5,6 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, lstatSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { NODE_MAJOR } from './build/runtime.mjs';
 
 // Headers and documents of the runtime, and what npm notes about this installation.
 const LEFT_OUT =
@@ -20,7 +21,7 @@ function sources(root, run) {
 }
 
 async function main() {
-  if (Number(process.versions.node.split('.')[0]) < 24) {
+  if (Number(process.versions.node.split('.')[0]) < NODE_MAJOR) {
     throw new Error(`The tarball is made with Node.js ${process.versions.node}; start with "npm run dist"`);
   }
   const { DIST, NAME, provenance, ROOT, run, VERSION } = await import('./release/project.ts');

@@ -10,6 +10,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { NODE_MAJOR } from './build/runtime.mjs';
 
 async function main() {
   const { values } = parseArgs({
@@ -24,7 +25,7 @@ async function main() {
       runtime: { type: 'string' },
     },
   });
-  if (Number(process.versions.node.split('.')[0]) < 24) {
+  if (Number(process.versions.node.split('.')[0]) < NODE_MAJOR) {
     throw new Error(
       `The packages are made with Node.js ${process.versions.node}; start with "npm run package"`,
     );

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, statSync } from 'nod
 import { basename, join } from 'node:path';
 
 /** The built-in options of V8, the tests and the packages' dependencies on glibc hold for this major release only. */
-export const NODE_MAJOR = 24;
+export const NODE_MAJOR = 26;
 
 const FACTS = `JSON.stringify({
   version: process.versions.node,

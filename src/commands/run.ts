@@ -58,6 +58,6 @@ async function dispatch<Name extends CommandName>(
   args: Args<Name>,
   context: CommandContext,
 ): Promise<CommandStatus> {
-  const command: Command<Name> = await MODULES[args.command]();
+  const command = await MODULES[args.command]();
   return command.run(args, context);
 }

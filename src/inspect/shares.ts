@@ -56,7 +56,7 @@ export async function readShares(run: RunCommand, names: string): Promise<Share[
   if (!/^end$/m.test(outcome.stdout)) return 'testparm lists too many shares';
   const shares = new Map<string, Map<string, string>>();
   for (const [, share = '', name = '', value = ''] of outcome.stdout.matchAll(/^\[(.*)\]\t(.*?) = ?(.*)/gm))
-    shares.set(share, (shares.get(share) ?? new Map<string, string>()).set(name, value));
+    shares.getOrInsert(share, new Map<string, string>()).set(name, value);
   return [...shares].map(([share, own]) => {
     const valueOf = (name: string): string | undefined => own.get(name) ?? shares.get('global')?.get(name);
     return { share, modules: valueOf('vfs objects')?.split(/[\s,]+/) ?? [], valueOf };

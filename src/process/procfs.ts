@@ -33,7 +33,7 @@ const SUBSET = '/proc is mounted with subset=pid';
 export const BOOT_ID_FILE = '/proc/sys/kernel/random/boot_id';
 
 /** Checks /proc once. Opens no file that a program outside the kernel may serve. */
-export function inspectProcfs(pid: number, { readlink, read }: ProcfsAccess = REAL): Procfs {
+export function inspectProcfs(pid: number, { readlink, read } = REAL): Procfs {
   try {
     const self = readlink('/proc/self');
     // The line has one pid for each namespace, from that of /proc down to the process's own. The first pid can equal the

@@ -1,7 +1,7 @@
 // The law of src/commands/join/repairs.ts, on drawn rights. The kernel is asked, as other users.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { makeSite } from '../support/join-network.ts';
 import { AS_MEMBER, dropPrivileges, findings, KEYS } from '../support/joined-node.ts';
 import { lacks } from '../support/namespaces.ts';
@@ -170,6 +170,6 @@ describe('nobody but the member can read more after join', { skip: lacks('sandbo
         );
       };
       // Shrinking would take minutes.
-      await fc.assert(fc.asyncProperty(SITES, property), { ...values(count), endOnFailure: true });
+      await fc.assert(fc.property(SITES, property), { ...values(count), endOnFailure: true });
     });
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { constants } from 'node:http2';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CallServer, wrapped } from '../support/grpc-stand-in.ts';
 import { values } from '../support/properties.ts';
 import { errorOf, reach, withinMs } from '../support/transport.ts';
@@ -83,7 +83,7 @@ void describe('a call that is answered with', () => {
   test('any status and any words: one line that can be printed, of bounded length', async () => {
     const words = fc.string({ unit: 'binary', maxLength: 400 });
     await fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: 17 }), words, async (code, text) => {
+      fc.property(fc.integer({ min: 1, max: 17 }), words, async (code, text) => {
         const status = {
           'grpc-status': String(code),
           'grpc-message': encodeURIComponent(text.toWellFormed()),

@@ -92,7 +92,7 @@ export async function removeLeftovers(directory: string): Promise<void> {
 /** Makes a key and its certificate. It uses `openssl ca`, because `openssl x509` cannot backdate before OpenSSL 3.4. */
 export async function issue(request: Request, { run, nowMs, directory, caFile }: Issuer): Promise<KeyPair> {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
   const work = await mkdtemp(resolve(directory, WORK_PREFIX));
   const runThere: RunCommand = (program, args, timeoutMs) =>
     run('sh', ['-c', 'cd "$0" && OPENSSL_CONF=openssl.cnf exec "$@"', work, program, ...args], timeoutMs);

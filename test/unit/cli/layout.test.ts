@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { paste } from '../../../src/base/diagnostic.ts';
 import { formatAdvice, formatDiagnostic, formatFields, say } from '../../../src/cli/layout.ts';
 import { problem } from '../../../src/commands/check/finding.ts';
@@ -44,9 +44,9 @@ const PRINTERS = {
   ],
 };
 
-test('at widths from 40 to 200, each thing to paste is a whole line, and no word is lost', () => {
+test('at widths from 40 to 200, each thing to paste is a whole line, and no word is lost', async () => {
   const widths = fc.integer({ min: 40, max: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(widths, fc.boolean(), words, remedies, (columns, hasColor, message, remedy) => {
       const pastes = remedy.flatMap((part) => part.paste ?? []);
       for (const print of Object.values(PRINTERS)) {
@@ -72,8 +72,8 @@ test('at widths from 40 to 200, each thing to paste is a whole line, and no word
   );
 });
 
-test('in a pipe a message is one line with its identifier last, and nothing touches a thing to paste', () => {
-  fc.assert(
+test('in a pipe a message is one line with its identifier last, and nothing touches a thing to paste', async () => {
+  await fc.assert(
     fc.property(words, remedies, (message, remedy) => {
       for (const print of [PRINTERS.check, PRINTERS.failure]) {
         const [line] = print(PIPE, message, remedy);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { diagnosticLine } from '../../../src/base/diagnostic.ts';
 import { ConfigError } from '../../../src/base/errors.ts';
 import { CHANNEL_OPTIONS, KEYS } from '../../../src/config/keys.ts';
@@ -83,9 +83,9 @@ function readToItsEnd(content, secret) {
   return end;
 }
 
-test(`each of ${TEXTS} random texts ends as a sound config or as one error, and none shows a password`, () => {
+test(`each of ${TEXTS} random texts ends as a sound config or as one error, and none shows a password`, async () => {
   const counts = { config: 0, error: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(text, (content) => {
       counts[readToItsEnd(content, SECRET)] += 1;
     }),
@@ -95,14 +95,14 @@ test(`each of ${TEXTS} random texts ends as a sound config or as one error, and 
   assert.ok(counts.config > TEXTS / 50 && counts.error > TEXTS / 50, JSON.stringify(counts));
 });
 
-test(`each of ${TEXTS} files with a damaged byte ends as a sound config or as one error`, () => {
+test(`each of ${TEXTS} files with a damaged byte ends as a sound config or as one error`, async () => {
   // Damage can make a password the value of another key, so nothing is said about secrets here.
   const damaged = fc.tuple(text, fc.nat(), fc.nat(255)).map(([content, place, byte]) => {
     const bytes = Buffer.from(content);
     if (bytes.length > 0) bytes[place % bytes.length] = byte;
     return bytes;
   });
-  fc.assert(
+  await fc.assert(
     fc.property(damaged, (content) => {
       readToItsEnd(content);
     }),
@@ -110,7 +110,7 @@ test(`each of ${TEXTS} files with a damaged byte ends as a sound config or as on
   );
 });
 
-test('no message shows the password of a file that has lost line ends', () => {
+test('no message shows the password of a file that has lost line ends', async () => {
   const password = fc
     .tuple(
       fc.constantFrom(
@@ -137,7 +137,7 @@ test('no message shows the password of a file that has lost line ends', () => {
     fc.oneof(other, password),
     fc.constantFrom('\n', '\n', '', ' ', '\\n', ';', ', ', '\u2028'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(ended, { maxLength: 5 }), (lines) => {
       readToItsEnd(lines.flat().join(''), SECRET);
     }),

@@ -5,9 +5,10 @@ import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { loadSync } from '@grpc/proto-loader';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { rpcMessages } from '../../../packaging/build/rpc-messages.mjs';
+import { values } from '../../support/properties.ts';
 
 const PROTO_FILE = fileURLToPath(new URL('../../../node_modules/etcd3/proto/rpc.proto', import.meta.url));
 const OPTIONS = { keepCase: true, longs: String, enums: String, defaults: true, oneofs: true };
@@ -32,7 +33,7 @@ const SCALARS = {
   uint64: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }).map(String),
 };
 
-/** Any message of that type, at most `depth` messages deep. */
+/** Any message of that type, at most `depth` messages deep, and with at most one field of each `oneof`. */
 function messageOf(type, depth = 4) {
   const fields = type.fieldsArray.flatMap((field) => {
     const { resolvedType } = field;
@@ -45,27 +46,36 @@ function messageOf(type, depth = 4) {
           : fc.constantFrom(...Object.keys(resolvedType.values));
     return [[field.name, field.repeated ? fc.array(one, { maxLength: 3 }) : one]];
   });
-  return fc.record(Object.fromEntries(fields), { requiredKeys: [] });
+  return fc.record(Object.fromEntries(fields), { requiredKeys: [] }).map((message) => {
+    for (const { oneof } of type.oneofsArray)
+      for (const name of oneof.filter((one) => one in message).slice(1)) delete message[name];
+    return message;
+  });
 }
 
 for (const [service, methods] of Object.entries(built)) {
   for (const [name, ours] of Object.entries(methods)) {
-    test(`${service}.${name} has the messages and the path of the library`, () => {
+    test(`${service}.${name} has the messages and the path of the library`, async () => {
       const theirs = library[service][name];
       for (const key of ['path', 'requestStream', 'responseStream', 'originalName'])
         assert.equal(ours[key], theirs[key], key);
       const method = root.lookupService(service).methods[name];
       for (const side of ['request', 'response']) {
         const type = method[`resolved${side === 'request' ? 'Request' : 'Response'}Type`];
-        fc.assert(
+        await fc.assert(
           fc.property(messageOf(type), (message) => {
-            const bytes = theirs[`${side}Serialize`](message);
-            assert.deepEqual(ours[`${side}Serialize`](message), bytes);
-            const { dbSizeQuota, ...decoded } = ours[`${side}Deserialize`](bytes);
-            assert.ok([undefined, '0'].includes(dbSizeQuota));
-            assert.deepEqual(decoded, { ...theirs[`${side}Deserialize`](bytes) });
+            const read = (bytes) => ({ ...theirs[`${side}Deserialize`](bytes) });
+            const wanted = read(theirs[`${side}Serialize`](message));
+            // The bytes differ: like etcd, the static code leaves out a field that has its default.
+            for (const writer of [ours, theirs]) {
+              const bytes = writer[`${side}Serialize`](message);
+              assert.deepEqual(read(bytes), wanted);
+              const { dbSizeQuota, ...decoded } = ours[`${side}Deserialize`](bytes);
+              assert.ok([undefined, '0'].includes(dbSizeQuota));
+              assert.deepEqual(decoded, wanted);
+            }
           }),
-          { numRuns: 50 },
+          values(50),
         );
       }
     });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describeHolder, formatHolder, parseHolder } from '../../../src/lock/holder-record.ts';
 import { values } from '../../support/properties.ts';
 
@@ -37,8 +37,8 @@ void describe('the value of the key', () => {
     });
   }
 
-  void it('can be any text: reading it never throws', () => {
-    fc.assert(
+  void it('can be any text: reading it never throws', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json(), fc.anything().map(fc.stringify)), (value) => {
         parseHolder(value);
         assert.ok(describeHolder('/k', value).length > 0);

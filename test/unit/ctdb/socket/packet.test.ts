@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PacketReader, ProtocolError, words } from '../../../../src/ctdb/socket/packet.ts';
 import { nodesOf, noteOf, publicAddressesOf, vnnMapOf } from '../../../../src/ctdb/socket/replies.ts';
 import { values } from '../../../support/properties.ts';
@@ -37,14 +37,14 @@ function readAll(stream, cuts = []) {
   return ends.slice(1).flatMap((end, nth) => reader.read(stream.subarray(ends[nth], end)));
 }
 
-test('packets come out whole and in order, however the stream is split', () => {
+test('packets come out whole and in order, however the stream is split', async () => {
   const property = fc.property(fc.array(packet), fc.array(fc.nat()), (packets, cuts) => {
     assert.deepEqual(readAll(Buffer.concat(packets.map(encode)), cuts), packets);
   });
-  fc.assert(property, values(300));
+  await fc.assert(property, values(300));
 });
 
-test('a wrong magic, version, operation or length is refused', () => {
+test('a wrong magic, version, operation or length is refused', async () => {
   const beyond = fc.integer({ min: 2 ** 20 + 1, max: 2 ** 32 - 1 });
   const damage = fc.oneof(
     fc.tuple(fc.constant(0), fc.oneof(fc.nat(43), beyond)),
@@ -58,10 +58,10 @@ test('a wrong magic, version, operation or length is refused', () => {
     stream.writeUInt32LE(value, offset);
     assert.throws(() => readAll(stream, cuts), ProtocolError);
   });
-  fc.assert(property, values(300));
+  await fc.assert(property, values(300));
 });
 
-test('damage anywhere causes no other error than a ProtocolError', () => {
+test('damage anywhere causes no other error than a ProtocolError', async () => {
   const property = fc.property(
     fc.array(packet, { minLength: 1 }),
     fc.nat(),
@@ -77,7 +77,7 @@ test('damage anywhere causes no other error than a ProtocolError', () => {
         }
     },
   );
-  fc.assert(property, values(300));
+  await fc.assert(property, values(300));
 });
 
 test('a list of another length than its count says is refused, and a deleted node is left out', () => {
