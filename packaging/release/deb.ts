@@ -10,8 +10,10 @@ const DEBIAN = join(PACKAGING, 'debian');
 /**
  * What the makers of the runtime build it for, by Debian's names; libgcc1 is what Debian 10 calls libgcc-s1. A test compares this
  * with the symbols that the binary asks for.
+ *
+ * They are in Pre-Depends. With Depends, `dpkg -i` would replace a working helper first, and only then miss a library.
  */
-const LIBRARIES = 'libc6 (>= 2.28), libgcc-s1 (>= 4.2) | libgcc1 (>= 1:4.2), libstdc++6 (>= 7)';
+const LIBRARIES = 'libatomic1, libc6 (>= 2.28), libgcc-s1 (>= 4.3) | libgcc1 (>= 1:4.3), libstdc++6 (>= 7)';
 const SCRIPTS = ['preinst', 'postinst', 'prerm', 'postrm'];
 
 const read = (name: string): string => readFileSync(join(DEBIAN, name), 'utf8');

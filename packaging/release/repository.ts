@@ -86,6 +86,8 @@ function samples(isSigned: boolean): Readonly<Record<string, string>> {
     [`${NAME}.repo`]: `[${NAME}]\nname=CTDB cluster lock in etcd v3\nbaseurl=file://${PLACE}/yum\nenabled=1\n${checks}\n`,
     README: `${NAME} ${VERSION}, a repository for nodes without a network.
 
+Each node also needs its distribution's libatomic1 (RHEL, Fedora: libatomic).
+
 Unpack it on each node, or on a file system that all nodes see, as ${PLACE}:
 
   mkdir -p ${PLACE} && tar -xf ${NAME}-${VERSION}-repo.tar -C ${PLACE} --strip-components=1

@@ -6,7 +6,7 @@ const TOOLS = {
   binary: { strip: 'binutils' },
   arm64: {
     'aarch64-linux-gnu-strip': 'binutils-aarch64-linux-gnu',
-    'qemu-aarch64-static': 'qemu-user-static libc6-arm64-cross libstdc++6-arm64-cross',
+    'qemu-aarch64-static': 'qemu-user-static libatomic1-arm64-cross libc6-arm64-cross libstdc++6-arm64-cross',
   },
   deb: { 'dpkg-deb': 'dpkg' },
   rpm: { rpmbuild: 'rpm', checkmodule: 'checkpolicy', semodule_package: 'semodule-utils' },

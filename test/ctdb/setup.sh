@@ -41,7 +41,7 @@ finish_root() {
 # Makes .cache/ctdb/CODENAME, a root file system with ctdb.
 # Reads and sets `keyring`, because each release of Debian ships the keys that sign the next.
 make_root() {
-  local codename=${1%-smbd} root=$cache/ctdb/$1 packages=ctdb,iproute2,procps,psmisc,samba-common-bin,debian-archive-keyring
+  local codename=${1%-smbd} root=$cache/ctdb/$1 packages=ctdb,iproute2,libatomic1,procps,psmisc,samba-common-bin,debian-archive-keyring
   # Only bookworm has a client library for the helper in Python, which speaks etcd's protocol v2. Samba's clients run there too.
   if [ "$codename" = bookworm ]; then packages+=,python3-etcd,samba,smbclient,iptables,ethtool; fi
   if [ "$codename" != "$1" ]; then packages+=,samba,iptables,ethtool; fi

@@ -11,6 +11,6 @@ who=arm64
 
 test/setup.sh --no-build
 . test/setup/apt.sh
-install_debian_packages apt-utils binutils-aarch64-linux-gnu checkpolicy cpio createrepo-c faketime libc6-arm64-cross libstdc++6-arm64-cross qemu-user qemu-user-static rpm semodule-utils
+install_debian_packages apt-utils binutils-aarch64-linux-gnu checkpolicy cpio createrepo-c faketime libatomic1-arm64-cross libc6-arm64-cross libstdc++6-arm64-cross qemu-user qemu-user-static rpm semodule-utils
 if [ "${1-}" != --no-build ]; then npm run --silent package -- --arch arm64; fi
 exec node --test --test-timeout=600000 --test-reporter=spec test/package/arm64/arm64.test.ts

@@ -150,18 +150,19 @@ test('the dependencies of both formats fit the symbols that the binary asks for'
       .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
       .at(-1);
   // GCC 7 brought GLIBCXX_3.4.24 and CXXABI_1.3.11 (libstdc++ manual, "ABI Policy and Guidelines").
-  const limits = { GLIBC: '2.28', GCC: '4.2.0', GLIBCXX: '3.4.24', CXXABI: '1.3.11' };
+  const limits = { GLIBC: '2.28', GCC: '4.3.0', LIBATOMIC: '1.0', GLIBCXX: '3.4.24', CXXABI: '1.3.11' };
   for (const [prefix, limit] of Object.entries(limits))
     assert.ok(
       newest(prefix).localeCompare(limit, 'en', { numeric: true }) <= 0,
       `${prefix}_${newest(prefix)}`,
     );
   assert.match(
-    await runChecked('dpkg-deb', ['--field', built(DEB), 'Depends']),
-    /^libc6 \(>= 2\.28\), .*libstdc\+\+6 \(>= 7\)$/m,
+    await runChecked('dpkg-deb', ['--field', built(DEB), 'Pre-Depends']),
+    /^libatomic1, libc6 \(>= 2\.28\), .*libstdc\+\+6 \(>= 7\)$/m,
   );
   const requires = await runChecked('rpm', ['--query', '--package', '--requires', built(RPM)]);
   assert.match(requires, /^libc\.so\.6\(GLIBC_2\.28\)\(64bit\)$/m);
+  assert.match(requires, /^libatomic\.so\.1\(\)\(64bit\)$/m);
   assert.match(requires, /^ctdb$/m);
 });
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -28,6 +28,7 @@ async function assertTheirs(root, theirs, manPage) {
 let directory = '';
 let newer = '';
 let withConffile = '';
+let withoutLibraries = '';
 let broken = '';
 let brokenNewer = '';
 const ctdbDeb = (release) => join(CHECKOUT, '.cache/package', `${release}-ctdb.deb`);
@@ -40,6 +41,11 @@ before(async () => {
   withConffile = await variant(directory, '1.0.0-1', (root) => {
     writeFileSync(join(root, CONFIG), '# the sample of 1.0.0\n');
     writeFileSync(join(root, 'DEBIAN/conffiles'), `${CONFIG}\n`);
+  });
+  withoutLibraries = await variant(directory, '1.0.1-1', (root) => {
+    writeFileSync(join(root, HELPER), '#!/bin/sh\n');
+    const control = join(root, 'DEBIAN/control');
+    writeFileSync(control, readFileSync(control, 'utf8').replace(/^(Pre-)?Depends:.*\n/m, ''));
   });
   // Cannot be unpacked: one of its files, which comes after the helper, belongs to another package. dpkg then goes back.
   const breakIt = (root) => {
@@ -147,6 +153,15 @@ for (const release of RELEASES) {
       assert.ok(
         (await root.run('dpkg-query', '--show', 'ctdb-etcd-lock')).stdout.trimEnd().endsWith(`${VERSION}-1`),
       );
+    });
+
+    test('without a library that the binary needs, an upgrade is refused before it replaces the helper', async () => {
+      await using root = Root.make(release, 'ctdb');
+      await root.dpkg('--install', withoutLibraries);
+      await root.dpkg('--remove', '--force-depends', 'libatomic1');
+      const old = root.fingerprint(HELPER);
+      assert.match(await root.dpkgFails('--install', built(DEB)), /libatomic1/);
+      assert.equal(root.fingerprint(HELPER), old);
     });
 
     test('its event script is one that CTDB can enable, and no link to it is left behind', async () => {

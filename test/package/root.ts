@@ -26,7 +26,7 @@ export class Root {
     this.path = join(directory, 'root');
   }
 
-  /** @param kind `clean`: the least that Debian calls a system; `ctdb`: with the release's ctdb installed */
+  /** @param kind `clean`: the least that Debian calls a system, and libatomic1; `ctdb`: with the release's ctdb installed */
   static make(release, kind) {
     const lower = join(CHECKOUT, '.cache', kind === 'clean' ? 'package' : 'ctdb', release);
     if (!existsSync(join(lower, '.complete')))

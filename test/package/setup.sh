@@ -28,8 +28,8 @@ keyring_of() {
   find "$keyrings" -name 'debian-archive-keyring.*' | sort | head -n 1
 }
 
-# Makes .cache/package/CODENAME, a root file system with the least that Debian calls a system.
-make_clean_root() { bootstrap_root "$cache/package/$1" "$1" '' "$(keyring_of "$1")"; }
+# Makes .cache/package/CODENAME, a root file system with the least that Debian calls a system, and the library that it lacks for us.
+make_clean_root() { bootstrap_root "$cache/package/$1" "$1" libatomic1 "$(keyring_of "$1")"; }
 
 # Fetches the package ctdb that is in the root with ctdb, as .cache/package/CODENAME-ctdb.deb.
 fetch_ctdb() {

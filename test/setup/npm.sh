@@ -20,6 +20,8 @@ npm_packages_match() {
 
 install_npm_packages() {
   has node && has npm || fail 'missing in PATH: node or npm; install them'
+  # The Node.js of package-lock.json needs it, and Debian's own does not.
+  [[ $(ldconfig -p) == *libatomic.so.1* ]] || install_debian_packages libatomic1
   if ! npm_packages_match; then
     say 'installing the npm packages of package-lock.json into node_modules'
     # Adds and removes single packages in seconds; npm ci fetches all of them anew.

@@ -17,7 +17,7 @@ install_debian_packages e2fsprogs iproute2 iptables util-linux
 
 downloads=(etcd-server etcd-client samba samba-vfs-modules smbclient ethtool iptables nftables rsync openssh-server
   glusterfs-server acl)
-packages=systemd,systemd-sysv,systemd-container,dbus,ctdb,iproute2,procps,openssl
+packages=systemd,systemd-sysv,systemd-container,dbus,ctdb,iproute2,libatomic1,procps,openssl
 
 # Earlier lists stay noted, because their packages stay: a checkout of an older commit need not download again.
 download() {

@@ -35,5 +35,5 @@ label_root() {
 }
 
 packages=systemd-sysv,udev,dbus,kmod,selinux-basics,selinux-policy-default,policycoreutils,policycoreutils-python-utils
-packages+=,auditd,ctdb,etcd-server,etcd-client,iproute2,procps,samba-common-bin,netbase
+packages+=,auditd,ctdb,etcd-server,etcd-client,iproute2,libatomic1,procps,samba-common-bin,netbase
 bootstrap_root "$cache/selinux/bookworm" bookworm "$packages" '' label_root
