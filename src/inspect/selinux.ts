@@ -8,7 +8,7 @@ const TIMEOUT_MS = 5_000;
 // A record names the thread. Files are read and names are resolved by threads that every Node.js program has, so these count
 // only in CTDB's domain.
 const OUR_DENIAL =
-  'denied +[{].* comm="(ctdb_etcd_lock|(libuv-worker|MainThread|V8Worker)".* scontext=[^ ]*:ctdbd_t).*';
+  'denied +[{].* comm="(ctdb_etcd_lock|(libuv-worker|node-MainThread|node-V8Worker)".* scontext=[^ ]*:ctdbd_t).*';
 
 export interface SelinuxFacts {
   /** Undefined for a user who may not list the modules. */

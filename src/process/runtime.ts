@@ -17,7 +17,7 @@ export function prepareRuntime(env: NodeJS.ProcessEnv): void {
   setProcessName();
 }
 
-/** Sets what `ps` and `pkill` show. The runtime calls its main thread `MainThread`. */
+/** Sets what `ps` and `pkill` show. The runtime calls its main thread `node-MainThread`. */
 export function setProcessName(name = 'ctdb_etcd_lock'): void {
   try {
     writeFileSync('/proc/self/comm', name);

@@ -10,6 +10,7 @@ import { Authority, replaceFile } from '../support/certificates.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { metricsOf, sumOf } from '../support/etcd-metrics.ts';
 import { ADDED_RELEASES, DEFAULT_RELEASE, etcdVersion } from '../support/etcd-programs.ts';
+import { MAIN_THREAD } from '../support/main-thread.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
 import { waitFor } from '../support/wait.ts';
@@ -142,7 +143,7 @@ for (const release of CTDB_RELEASES) {
         .processes()
         .filter(
           ({ command, title }) =>
-            /^(ctdb_etcd_lock|MainThread)$/.test(title) && command.includes('check --plugin'),
+            ['ctdb_etcd_lock', MAIN_THREAD].includes(title) && command.includes('check --plugin'),
         )
         .map(({ pid }) => pid);
     // One that has printed its result is not missed by the script, so it goes on.

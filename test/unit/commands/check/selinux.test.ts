@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { lastDenial } from '../../../../src/inspect/selinux.ts';
 import { makeRunCommand } from '../../../../src/process/run-command.ts';
+import { MAIN_THREAD } from '../../../support/main-thread.ts';
 import { temporaryDirectory } from '../../../support/processes.ts';
 
 const directory = await temporaryDirectory('selinux');
@@ -26,7 +27,8 @@ for (const [port, isOurs] of [
 for (const [thread, domain, isOurs] of [
   ['ctdb_etcd_lock', 'ctdbd_t', true],
   ['libuv-worker', 'ctdbd_t', true],
-  ['MainThread', 'ctdbd_t', true],
+  [MAIN_THREAD, 'ctdbd_t', true],
+  ['node-V8Worker', 'ctdbd_t', true],
   ['libuv-worker', 'httpd_t', false],
   ['ethtool', 'ctdbd_t', false],
 ])
