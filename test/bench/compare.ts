@@ -33,8 +33,8 @@ if (values.help || !(Number.isInteger(rounds) && rounds > 0 && holdS > 0)) {
 
 const PAGE = new URL('../../docs/design/benchmarks.md', import.meta.url);
 
-// The garbage of a process's start is not its cost at rest.
-const SETTLE_MS = 10_000;
+// The garbage of a process's start is not its cost at rest. V8 collects it 30 to 40 s later.
+const SETTLE_MS = 50_000;
 
 // The Python helper leaves a key behind after contention. Until that expires, after 9 s, no successor gets the lock.
 const GHOST_MS = 10_000;
@@ -159,7 +159,7 @@ ${tableOf(figures, version)}
   always asks \`testparm\`.
 
 \`npm run bench -- --publish\` wrote this page on ${new Date().toISOString().slice(0, 10)}: ${cpus().length} × ${cpus()[0].model.trim()}, Linux ${release()}, load ${loadBefore.toFixed(1)} before.
-It needs root, and about five minutes. [What users notice](../reference/pauses.md) has the pauses that clients see.
+It needs root, and about six minutes. [What users notice](../reference/pauses.md) has the pauses that clients see.
 `;
 process.stdout.write(page);
 if (values.publish) writeFileSync(PAGE, page);

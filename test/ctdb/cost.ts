@@ -24,8 +24,8 @@ if (values.help || !(Number(values.minutes) > 0)) {
   process.exit(values.help ? 0 : 2);
 }
 
-// The last recovery's helpers have ended by then, and the others have made their first calls.
-const SETTLING_MS = 10_000;
+// The last recovery's helpers have ended by then, and V8 has collected the garbage of the others' start.
+const SETTLING_MS = 50_000;
 
 const bedOf = async (binary) => {
   const options = values.tls ? await new SiteEtcd().start(values) : optionsOf(values.profile);
