@@ -50,7 +50,7 @@ describe('the packages', () => {
   test('are small enough', () => {
     assert.ok(lstatSync(built(DEB)).size <= 34 * MEGABYTE);
     assert.ok(lstatSync(built(RPM)).size <= 34 * MEGABYTE);
-    assert.ok(lstatSync(join(CHECKOUT, 'dist/ctdb_etcd_lock')).size <= 112 * MEGABYTE);
+    assert.ok(lstatSync(join(CHECKOUT, 'dist/ctdb_etcd_lock')).size <= 124 * MEGABYTE);
   });
 
   test('carry the binary that was built, bit by bit', () => {

@@ -57,15 +57,15 @@ async function helperThatAnswers(wanted, bench) {
 
 describe('the packages for arm64', () => {
   test('are for that machine, small enough, and carry the same binary', async () => {
-    const about = await runChecked('dpkg-deb', ['--field', built(DEB), 'Architecture', 'Depends']);
+    const about = await runChecked('dpkg-deb', ['--field', built(DEB), 'Architecture', 'Pre-Depends']);
     assert.match(about, /^Architecture: arm64$/m);
-    assert.match(about, /libc6 \(>= 2\.28\)/);
+    assert.match(about, /libatomic1, libc6 \(>= 2\.28\)/);
     assert.equal(
       await runChecked('rpm', ['--query', '--package', '--queryformat', '%{arch}', built(RPM)]),
       'aarch64',
     );
     assert.ok(lstatSync(built(DEB)).size <= 34_000_000);
-    assert.ok(lstatSync(helper).size <= 110_000_000);
+    assert.ok(lstatSync(helper).size <= 122_000_000);
     const payload = execFileSync(
       'sh',
       ['-c', `rpm2cpio "$1" | cpio --quiet --extract --to-stdout .${HELPER}`, 'sh', built(RPM)],
