@@ -22,7 +22,7 @@ const MAY_OPEN = [
   ['the look at whether the watchdog is stopped', /^\/proc\/\d+\/stat$/],
   [
     'the loader',
-    /^\/etc\/ld\.so\.(cache|preload)$|^\/(usr\/)?lib[^ ]*\/lib(dl|stdc\+\+|m|gcc_s|pthread|c|tinfo)\.so\.\d+$/,
+    /^\/etc\/ld\.so\.(cache|preload)$|^\/(usr\/)?lib[^ ]*\/lib(atomic|dl|stdc\+\+|m|gcc_s|pthread|c|tinfo)\.so\.\d+$/,
   ],
   [
     'OpenSSL in the runtime, and what the system lets its file include',
