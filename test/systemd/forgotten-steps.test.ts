@@ -87,12 +87,21 @@ describe('check names the step that was forgotten', { skip: RELEASE_1_2.lacking 
   });
 
   test('the same order of the nodes', async (t) => {
-    const restartWith = (order) =>
-      fs3.run(`printf '10.0.0.%s\\n' ${order} >/etc/ctdb/nodes; systemctl restart ctdb`);
-    await restartWith('2 1 3');
-    const said = await fs3.until('ctdb_etcd_lock check --brief | grep ctdb-nodes-differ');
-    assert.match(said, /another order.*restart CTDB/);
-    await restartWith('1 2 3');
+    const list = (order, nodes) =>
+      Promise.all(nodes.map((node) => node.run(`printf '10.0.0.%s\\n' ${order} >/etc/ctdb/nodes`)));
+    const said = (id) => fs3.until(`ctdb_etcd_lock check --brief | grep ${id}`);
+    // The lists agree with each other, but a restart would give each node another number.
+    await list('2 3 1', site.nodes);
+    assert.match(await said('ctdb-reload'), /another order; undo/);
+    await list('1 2 3', site.nodes);
+    await assertWell(t);
+
+    await list('2 1 3', [fs3]);
+    await fs3.run('systemctl restart ctdb');
+    assert.match(await said('ctdb-nodes-differ'), /another order.*restart CTDB/);
+    await list('1 2 3', [fs3]);
+    assert.match(await said('ctdb-reload'), /only if.*restart CTDB here/);
+    await fs3.run('systemctl restart ctdb');
     await assertWell(t);
   });
 

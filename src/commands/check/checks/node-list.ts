@@ -26,6 +26,7 @@ function difference(list: readonly CtdbNode[], base: readonly CtdbNode[], { know
 
 // `ctdb reloadnodes` refuses another order. A node finds its persistent databases by its number.
 const REORDER = `all nodes need the same order, and if the cluster has served, the one of that time, or Samba's passwords can be lost: correct the list where it differs, and restart CTDB on a node that runs with another order, ${ONCE_ETCD_WORKS}`;
+const UNDO = "undo the change, because a restart with it can lose Samba's passwords";
 
 /** ctdbd reads its list when it starts, and at `ctdb reloadnodes`. */
 export function* checkNodeList(facts: Facts): Findings {
@@ -49,9 +50,9 @@ export function* checkNodeList(facts: Facts): Findings {
       'ctdb-reload',
       `ctdbd has not read its changed list of nodes: it ${unloaded}`,
       isReordered(running, listed)
-        ? REORDER
+        ? `${UNDO}; only if the change puts back the order with which the other nodes have always run, keep it, and restart CTDB here, ${ONCE_ETCD_WORKS}`
         : isRenumbered
-          ? "a running ctdbd cannot change the address of a number: undo the change, because a restart with it can lose Samba's passwords; for a new address, retire the node and add the machine"
+          ? `a running ctdbd cannot change the address of a number: ${UNDO}; for a new address, retire the node and add the machine`
           : 'run ctdb reloadnodes here, once all nodes have the new list',
     );
     return;

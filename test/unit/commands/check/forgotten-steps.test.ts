@@ -78,7 +78,12 @@ const ROWS = [
   ['a peer does not show its list', [peerHas('unknown')], 'ctdb-unknown'],
   ['a peer has another node', [peerHas(nodes(0, 1, 2, 3))], 'ctdb-nodes-differ', /node 1 has node 3.* join /],
   ['a peer has another order', [peerHas(reversed)], 'ctdb-nodes-differ', /^(?!.*reloadnodes).*restart CTDB/],
-  ['the order was changed', [ctdb({ listedNodes: reversed })], 'ctdb-reload', /passwords.*restart CTDB/],
+  [
+    'the order was changed',
+    [ctdb({ listedNodes: reversed })],
+    'ctdb-reload',
+    /undo.*passwords; only if.*restart CTDB/,
+  ],
   ['a peer lacks a node', [peerHas(nodes(0, 1))], 'ctdb-nodes-differ', /node 1 lacks node 2/],
   [
     'the lists differ without join',
