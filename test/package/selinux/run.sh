@@ -75,6 +75,10 @@ put_story_in() {
   run_scriptlet "$root" POSTUN 0
   expect_labels "$root" 'http_port_t tcp 2380'
   inside "$root" semanage port -d -N -S default -p tcp 2380
+  inside "$root" semanage port -a -N -S default -t http_port_t -p tcp 2379-2381
+  run_scriptlet "$root" POSTIN 1 2>&1 | grep 'Port 2379 .* http_port_t' || fail "the RPM's script does not name the port's type"
+  expect_labels "$root" 'http_port_t tcp 2379-2381'
+  inside "$root" semanage port -d -N -S default -p tcp 2379-2381
   run_scriptlet "$root" POSTIN 1
   inside "$root" semodule -n -s default -X 200 -i /root/story/ctdbd_as_on_fedora.pp
   # What the manual says for other ports.
