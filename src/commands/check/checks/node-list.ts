@@ -50,7 +50,7 @@ export function* checkNodeList(facts: Facts): Findings {
       'ctdb-reload',
       `ctdbd has not read its changed list of nodes: it ${unloaded}`,
       isReordered(running, listed)
-        ? `${UNDO}; only if the change puts back the order with which the other nodes have always run, keep it, and restart CTDB here, ${ONCE_ETCD_WORKS}`
+        ? `${UNDO}; only if the change puts back the order with which they were set, or there are none yet, keep it, and restart CTDB here, ${ONCE_ETCD_WORKS}`
         : isRenumbered
           ? `a running ctdbd cannot change the address of a number: ${UNDO}; for a new address, retire the node and add the machine`
           : 'run ctdb reloadnodes here, once all nodes have the new list',
