@@ -81,8 +81,10 @@ put_story_in() {
   inside "$root" semanage port -d -N -S default -p tcp 2379-2381
   run_scriptlet "$root" POSTIN 1
   inside "$root" semodule -n -s default -X 200 -i /root/story/ctdbd_as_on_fedora.pp
-  # What the manual says for other ports.
-  inside "$root" semanage port -a -N -S default -t ctdb_etcd_port_t -p tcp 2381
+  # What the manual says for a port that has a type of its own.
+  inside "$root" semanage port -a -N -S default -t amanda_port_t -p tcp 2381
+  echo '(allow ctdbd_t amanda_port_t (tcp_socket (name_connect)))' >"$here/ctdb_etcd_site.cil"
+  inside "$root" semodule -n -s default -i /root/story/ctdb_etcd_site.cil
 
   printf '127.0.0.1 localhost\n' >"$root/etc/hosts"
   printf '127.0.0.1\n' >"$root/etc/ctdb/nodes"
