@@ -80,14 +80,18 @@ stage('on GlusterFS', onGluster('bookworm'), (scene) => {
     });
 
     scene(`records are lost with the default of ${setting} ${when}`, async (trial, play) => {
-      await serveVolume(trial.ctdb, { ...volumeOf(trial), settings: manualSettings(setting) });
-      // A rival would wait for the lost node's eager locks as long as a client waits at all.
-      const outcomes = await playOnOther(trial, play, {
-        ...losesStorage(trial),
-        hasRivals: false,
-        tolerated: ['records lost'],
-      });
-      assert.ok(outcomes.some(({ lost }) => lost > 0));
+      const losesRecords = async () => {
+        await serveVolume(trial.ctdb, { ...volumeOf(trial), settings: manualSettings(setting) });
+        // A rival would wait for the lost node's eager locks as long as a client waits at all.
+        const outcomes = await playOnOther(trial, play, {
+          ...losesStorage(trial),
+          hasRivals: false,
+          tolerated: ['records lost'],
+        });
+        return outcomes.some(({ lost }) => lost > 0);
+      };
+      // The loss is Gluster's, and not certain: with write-behind, about one such cut in five keeps all records.
+      for (let cuts = 1; !(await losesRecords()); cuts += 1) assert.ok(cuts < 5, 'no cut has lost a record');
     });
   }
 });
