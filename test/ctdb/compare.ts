@@ -14,7 +14,7 @@ import { hashOf, hashOfBed, resultsIn } from './compare/results.ts';
 import { ALONE_ROWS, ROWS } from './compare/rows.ts';
 import { aloneTableOf, cellOf, mediansOf, tablesOf } from './compare/table.ts';
 import { Judge } from './support/judge.ts';
-import { CTDB_RELEASES, OUR_BINARY } from './support/node.ts';
+import { CTDB_RELEASES, OUR_BINARY, sendSignal } from './support/node.ts';
 import { writeBlock } from './support/pauses-table.ts';
 
 const LOCK_FILE_RESULTS = '.cache/ctdb/lock-file-trials.jsonl';
@@ -22,6 +22,7 @@ const LOCK_FILE_RESULTS = '.cache/ctdb/lock-file-trials.jsonl';
 // With a lock file, CTDB 4.17 can pass a request around without end after a cut. It does so at real-time priority, which starves
 // all clusters. 100,000 hops take about 4 s.
 const LOOPS = /^High hopcount \d{6}/;
+const LOOK_FOR_LOOPS_MS = 2_000;
 const MOST_STARVED_TRIALS = 10;
 
 const USAGE = `Usage: [CTDB_HELPER=BINARY] npm run compare:ctdb -- [OPTION]...
@@ -161,6 +162,18 @@ const running = new Map();
 const lockFileLogs = new Map();
 let starvedTrials = 0;
 
+/** Kills a cluster that loops, which would else starve later trials too, and marks the trials that it has starved. */
+function endLoops() {
+  for (const [bed, log] of lockFileLogs) {
+    if (log.lines(LOOPS).length === 0) continue;
+    // Not `killEverything`: its SIGSTOP would also stop each nsenter that waits for a command of the trial.
+    for (const { pid } of bed.ctdb.nodes.flatMap((node) => node.processes())) sendSignal(pid, 'SIGKILL');
+    lockFileLogs.delete(bed);
+    for (const task of running.keys()) task.isStarved = true;
+  }
+}
+setInterval(endLoops, LOOK_FOR_LOOPS_MS).unref();
+
 /** A guess, in seconds, for sharing out the work. */
 const costOf = ({ row }) => 15 + (row.lengthS ?? (row.fault === 'power' ? row.limits.giveUpMs / 1_000 : 5));
 
@@ -215,8 +228,7 @@ async function work(isWanted = () => true) {
   };
   const perform = async (task) => {
     const { result, isFit } = await measured(task).catch(({ message }) => ({ result: { failure: message } }));
-    if (lockFileLogs.values().some((log) => log.lines(LOOPS).length > 0))
-      for (const one of running.keys()) one.isStarved = true;
+    endLoops();
     if (!isFit || task.isStarved) await dispose();
     return result;
   };
