@@ -18,3 +18,8 @@ export type RunCommand = (
   args: readonly string[],
   limitMs: number,
 ) => Promise<CommandOutcome>;
+
+/** What a successful command printed; undefined when it failed. */
+export function outputOf(outcome: CommandOutcome): string | undefined {
+  return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout.trim() : undefined;
+}

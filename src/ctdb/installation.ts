@@ -4,10 +4,9 @@
  */
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { RunCommand } from '../base/command.ts';
+import { outputOf, type RunCommand } from '../base/command.ts';
 import { readFileInTime } from '../base/read-file.ts';
 import { ctdbBase, type Environment } from './files/paths.ts';
-import { outputOf } from './tool/run.ts';
 
 export interface Installation {
   /** The environment in which the commands find the files and programs of CTDB. */

@@ -3,12 +3,12 @@
  * container. The pid that ctdbd tells is then that of no process here, or of another one.
  */
 import { realpathSync, statSync } from 'node:fs';
-import type { RunCommand } from '../base/command.ts';
+import { outputOf, type RunCommand } from '../base/command.ts';
 import { systemReason } from '../base/errors.ts';
 import { readProcess } from '../process/process-table.ts';
 import { askCtdbPath } from './installation.ts';
 import type { Ctdbd } from './caller.ts';
-import { outputOf, runCtdb } from './tool/run.ts';
+import { runCtdb } from './tool/run.ts';
 
 /** The path to which `ctdb` connects (samba, ctdb/common/path.c). It needs no answer from ctdbd. */
 export async function findSocket(run: RunCommand): Promise<string | undefined> {

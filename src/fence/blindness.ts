@@ -3,10 +3,9 @@
  * node may have no smbd. So this looks for other signs of one: its helper process, and its ports.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { RunCommand } from '../base/command.ts';
+import { outputOf, type RunCommand } from '../base/command.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { errorText } from '../base/errors.ts';
-import { outputOf } from '../ctdb/tool/run.ts';
 import { hasExited, listProcesses, openFilesOf } from '../process/process-table.ts';
 import { type TcpListener, tcpListenersOf } from '../process/tcp-listeners.ts';
 import type { FenceReport } from '../ctdb/fence-report.ts';

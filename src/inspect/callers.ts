@@ -1,5 +1,4 @@
-import type { RunCommand } from '../base/command.ts';
-import { outputOf } from '../ctdb/tool/run.ts';
+import { outputOf, type RunCommand } from '../base/command.ts';
 
 const CTDB_PORT = 4379;
 const TIMEOUT_MS = 3_000;

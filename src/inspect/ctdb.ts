@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { open, realpath, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { outputOf } from '../base/command.ts';
 import type { Diagnostic } from '../base/diagnostic.ts';
 import { asDiagnostic } from '../base/errors.ts';
 import { askCtdbConfig } from '../ctdb/files/ctdb-config.ts';
@@ -11,7 +12,7 @@ import { type CtdbLeader, ctdbLeader } from '../ctdb/tool/leader.ts';
 import { helperConfigPath, type LockString, parseLockString } from '../ctdb/files/lock-string.ts';
 import { type CtdbNode, listNodes } from '../ctdb/tool/nodes.ts';
 import { readNodesOf } from '../ctdb/peer-nodes.ts';
-import { outputOf, runCtdb } from '../ctdb/tool/run.ts';
+import { runCtdb } from '../ctdb/tool/run.ts';
 import { readTunablesFiles } from '../ctdb/tunables-files.ts';
 import { readTunables, type Tunables } from '../ctdb/tool/tunables.ts';
 import { findRefusedCallers } from './callers.ts';

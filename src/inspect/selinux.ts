@@ -1,6 +1,5 @@
-import type { RunCommand } from '../base/command.ts';
+import { outputOf, type RunCommand } from '../base/command.ts';
 import { readFileInTime } from '../base/read-file.ts';
-import { outputOf } from '../ctdb/tool/run.ts';
 
 export const POLICY_MODULE = 'ctdb_etcd_lock';
 const TIMEOUT_MS = 5_000;

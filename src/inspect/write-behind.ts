@@ -1,11 +1,10 @@
 /** The shares on a mount of GlusterFS that caches writes. This asks the storage, so it is only for a command that a person runs. */
 import { readFile } from 'node:fs/promises';
-import type { RunCommand } from '../base/command.ts';
+import { outputOf, type RunCommand } from '../base/command.ts';
 import { type Diagnostic, paste } from '../base/diagnostic.ts';
 import { errorText } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { shellWord } from '../base/shell-word.ts';
-import { outputOf } from '../ctdb/tool/run.ts';
 import { type Mount, type Mounts, parseMounts, usedBy } from './mounts.ts';
 import { namesOf, readShares } from './shares.ts';
 

@@ -3,12 +3,13 @@
  * the successor tries to take it. There is no recovery, and nothing to undo: whatever happens to this command, CTDB elects a
  * leader after `leader timeout` (samba, `election_handler` and `leader_handler` in ctdb/server/ctdb_recoverd.c).
  */
+import { outputOf } from '../../base/command.ts';
 import { sleepUntil, whenAborted } from '../../base/clock.ts';
 import type { Diagnostic } from '../../base/diagnostic.ts';
 import { forceElection } from '../../ctdb/force-election.ts';
 import type { Daemon } from '../../ctdb/socket/control-port.ts';
 import { ctdbLeader } from '../../ctdb/tool/leader.ts';
-import { outputOf, runCtdb } from '../../ctdb/tool/run.ts';
+import { runCtdb } from '../../ctdb/tool/run.ts';
 import type { HandoverTools, Plan } from './plan.ts';
 
 export interface MoveTools extends HandoverTools {

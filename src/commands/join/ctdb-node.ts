@@ -1,5 +1,5 @@
 /** Plans the set-up of CTDB on this node: what is refused, and in which order the files change. */
-import type { RunCommand } from '../../base/command.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
 import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
@@ -13,7 +13,6 @@ import { askCtdbConfig } from '../../ctdb/files/ctdb-config.ts';
 import { lockStringOf } from '../../ctdb/files/lock-string.ts';
 import { ctdbFile } from '../../ctdb/files/paths.ts';
 import { PROFILES } from '../../ctdb/profiles.ts';
-import { outputOf } from '../../ctdb/tool/run.ts';
 import { nodeTimeoutOf } from '../../ctdb/tool/tunables.ts';
 import { longestVisibleRefreshMs } from '../../fence/timing.ts';
 import { dropInsOf } from '../../setup/drift/node-files.ts';

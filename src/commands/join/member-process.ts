@@ -1,10 +1,9 @@
 /** Whether the member's process comes up and stays up. systemd restarts it for ever, so its unit never shows as failed. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { RunCommand } from '../../base/command.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import { clientUrl, PEER_PORT } from '../../bundle/cluster.ts';
 import type { Bundle } from '../../bundle/format.ts';
-import { outputOf } from '../../ctdb/tool/run.ts';
 import { type DataPlace, discardCommand, hasLog } from '../../setup/member/data.ts';
 import { probePort, whyNotServing } from '../../setup/member/reach.ts';
 import { insisting } from '../../setup/node/ask-ctdb.ts';

@@ -1,9 +1,9 @@
 import { isIP, isIPv6, SocketAddress } from 'node:net';
-import type { RunCommand } from '../../base/command.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
 import { type NoAnswer, noAnswerOf } from './daemon.ts';
 import { nodeOfHolder } from '../holder-node.ts';
 import { listNodes } from './nodes.ts';
-import { outputOf, runCtdb } from './run.ts';
+import { runCtdb } from './run.ts';
 
 /** What CTDB on this node says about its leader. */
 export type CtdbLeader =

@@ -2,8 +2,8 @@
  * Whether this node serves files. `ctdb status` and `ctdb nodestatus all` are of no use in a partition: they wait 10 s for
  * each silent node (samba, `partially_online` in ctdb/tools/ctdb.c).
  */
-import type { RunCommand } from '../../base/command.ts';
-import { outputOf, rowsOf, runCtdb } from './run.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
+import { rowsOf, runCtdb } from './run.ts';
 
 /**
  * `frozen`: all databases are locked, so no file can be opened. That lasts from the start of ctdbd, a ban or a `ctdb stop`

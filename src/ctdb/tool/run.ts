@@ -17,11 +17,6 @@ export function runCtdb(
   return run('ctdb', ['-T', String(Math.ceil(timeoutMs / 1_000) + 1), ...args], timeoutMs);
 }
 
-/** What a successful command printed; undefined when it failed. */
-export function outputOf(outcome: CommandOutcome): string | undefined {
-  return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout.trim() : undefined;
-}
-
 /** The cells of what `ctdb -X` printed, whatever its exit status: that of `nodestatus` is the flags of the nodes. */
 export function rowsOf(outcome: CommandOutcome): string[][] {
   const lines = outcome.kind === 'exited' ? outcome.stdout.split('\n') : [];

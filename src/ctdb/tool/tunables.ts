@@ -1,5 +1,5 @@
-import type { RunCommand } from '../../base/command.ts';
-import { outputOf, runCtdb } from './run.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
+import { runCtdb } from './run.ts';
 
 /** The tunables that matter to the lock, with CTDB's names and defaults (ctdb-tunables(7)). Times are in seconds. */
 export const DEFAULT_TUNABLES = {

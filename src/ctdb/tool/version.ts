@@ -1,5 +1,5 @@
-import type { RunCommand } from '../../base/command.ts';
-import { outputOf, runCtdb } from './run.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
+import { runCtdb } from './run.ts';
 
 /** The version of the installed CTDB, such as `4.17.12-Debian`; undefined when its tool does not tell. Needs no ctdbd. */
 export async function ctdbVersion(run: RunCommand): Promise<string | undefined> {

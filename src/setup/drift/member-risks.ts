@@ -2,9 +2,8 @@
  * A running member shows nothing of what it needs only at a start, or when its log grows. Programs look at the files, so
  * that a file system that hangs holds no thread of this process.
  */
-import type { CommandOutcome, RunCommand } from '../../base/command.ts';
+import { type CommandOutcome, outputOf, type RunCommand } from '../../base/command.ts';
 import { asDiagnostic, DiagnosticError, errorText } from '../../base/errors.ts';
-import { outputOf } from '../../ctdb/tool/run.ts';
 import { findDataPlace } from '../member/data.ts';
 import { findConflict } from '../member/settings-conflict.ts';
 import { FILES } from '../node/layout.ts';

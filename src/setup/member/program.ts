@@ -1,11 +1,10 @@
 /** The etcd binary that the member runs. */
 import { lstat, readlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { RunCommand } from '../../base/command.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
 import { paste } from '../../base/diagnostic.ts';
 import { SetupError, systemReason } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
-import { outputOf } from '../../ctdb/tool/run.ts';
 import { FILES } from '../node/layout.ts';
 import { readIfPresent } from '../node/read.ts';
 import { type EtcdProgram, programIn } from './files.ts';

@@ -1,11 +1,11 @@
 /** Questions to CTDB before a node is changed. An answer that does not come is never taken for a no. */
-import type { RunCommand } from '../../base/command.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import { type CtdbConf, readCtdbConf } from '../../ctdb/files/conf.ts';
 import type { Environment } from '../../ctdb/files/paths.ts';
 import { isDown, noAnswerOf } from '../../ctdb/tool/daemon.ts';
-import { outputOf, runCtdb } from '../../ctdb/tool/run.ts';
+import { runCtdb } from '../../ctdb/tool/run.ts';
 import { patiently } from './read.ts';
 
 // The usual limits are made for monitoring. A change of the node can wait for a busy machine.
