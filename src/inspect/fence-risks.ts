@@ -3,7 +3,7 @@ import type { RunCommand } from '../base/command.ts';
 import { readTcpSettings } from '../ctdb/tcp-settings.ts';
 import { findLargestDatabase } from '../ctdb/tool/recovery.ts';
 import { unlessGone } from '../process/process-table.ts';
-import { inspectShares } from './shares.ts';
+import { inspectShares } from './storage/shares.ts';
 
 export type FenceRisks = Awaited<ReturnType<typeof inspectFenceRisks>>;
 

@@ -10,7 +10,6 @@ import { helperConfigPath, parseLockString } from '../../ctdb/files/lock-string.
 import { ctdbFile, type Environment } from '../../ctdb/files/paths.ts';
 import { type Profile, PROFILES } from '../../ctdb/profiles.ts';
 import { readTunables } from '../../ctdb/tool/tunables.ts';
-import { WRITE_BEHIND_ID } from '../../inspect/write-behind.ts';
 import {
   ACCEPTED_WARNINGS,
   connectionOf,
@@ -22,6 +21,7 @@ import { edit, type Journal, undo } from '../../setup/journal/journal.ts';
 import { linesSetting } from '../../setup/journal/settings.ts';
 import type { Plan } from '../../setup/node/plan.ts';
 import { readIfPresent } from '../../setup/node/read.ts';
+import { WRITE_BEHIND_ID } from '../write-behind.ts';
 import { readAsCtdbConf, readAsTunables, unreadableTunables } from './preview.ts';
 
 /** What the content of each file depends on. */

@@ -1,12 +1,13 @@
 /** A node that is cut off loses its cached writes sooner with this lock than with a lock file. So a site has to choose that. */
 import { SetupError } from '../../base/errors.ts';
 import { ctdbFile } from '../../ctdb/files/paths.ts';
-import { explainWriteBehind, inspectWriteBehind, WRITE_BEHIND_ID } from '../../inspect/write-behind.ts';
+import { inspectWriteBehind } from '../../inspect/storage/write-behind.ts';
 import { readInstalled } from '../../setup/journal/installed.ts';
 import type { Journal } from '../../setup/journal/journal.ts';
 import { findUnrecorded } from '../../setup/journal/unrecorded.ts';
 import type { Plan } from '../../setup/node/plan.ts';
 import type { CommandContext } from '../context.ts';
+import { explainWriteBehind, WRITE_BEHIND_ID } from '../write-behind.ts';
 import { acceptedIn } from './ctdb-contents.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { paste } from '../../../base/diagnostic.ts';
 import type { Facts } from '../../../inspect/facts.ts';
-import { namesOf } from '../../../inspect/shares.ts';
-import { explainWriteBehind } from '../../../inspect/write-behind.ts';
+import { namesOf } from '../../../inspect/storage/shares.ts';
+import { explainWriteBehind } from '../../write-behind.ts';
 import { finding, type Findings, note, warning } from '../finding.ts';
 
 /** libcephfs caches writes inside smbd's session, and the fence can have to kill that. */

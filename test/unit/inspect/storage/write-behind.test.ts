@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { inspectWriteBehind } from '../../../src/inspect/write-behind.ts';
-import { makeRunCommand } from '../../../src/process/run-command.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { inspectWriteBehind } from '../../../../src/inspect/storage/write-behind.ts';
+import { makeRunCommand } from '../../../../src/process/run-command.ts';
+import { temporaryDirectory } from '../../../support/processes.ts';
 
 const xlator = (name, type) => `volume ${name}\n    type ${type}\nend-volume\n\n`;
 const OFF = xlator('vol-client-0', 'protocol/client').repeat(2_000);

@@ -1,7 +1,7 @@
 /** What smb.conf says of the shares, and those whose sessions keep acknowledged writes in their own memory. */
 import { existsSync } from 'node:fs';
-import type { RunCommand } from '../base/command.ts';
-import { FileError, readFileInTime } from '../base/read-file.ts';
+import type { RunCommand } from '../../base/command.ts';
+import { FileError, readFileInTime } from '../../base/read-file.ts';
 
 export interface ShareFacts {
   /** `share` is `global` for the default of all shares. */

@@ -1,12 +1,10 @@
 /** The shares on a mount of GlusterFS that caches writes. This asks the storage, so it is only for a command that a person runs. */
 import { readFile } from 'node:fs/promises';
-import { outputOf, type RunCommand } from '../base/command.ts';
-import { type Diagnostic, paste } from '../base/diagnostic.ts';
-import { errorText } from '../base/errors.ts';
-import { quote } from '../base/quote.ts';
-import { shellWord } from '../base/shell-word.ts';
+import { outputOf, type RunCommand } from '../../base/command.ts';
+import { errorText } from '../../base/errors.ts';
+import { quote } from '../../base/quote.ts';
 import { type Mount, type Mounts, parseMounts, usedBy } from './mounts.ts';
-import { namesOf, readShares } from './shares.ts';
+import { readShares } from './shares.ts';
 
 export interface WriteBehind {
   readonly caching: readonly { readonly share: string; readonly volume: string }[];
@@ -19,8 +17,6 @@ interface Cache {
   readonly volume?: string;
   readonly unknown?: string;
 }
-
-export const WRITE_BEHIND_ID = 'samba-gluster-cache';
 
 const TIMEOUT_MS = 3_000;
 
@@ -78,34 +74,5 @@ export async function inspectWriteBehind(
   return {
     caching: found.flatMap(({ share, volume }) => (volume === undefined ? [] : { share, volume })),
     unknown: found.find(({ unknown }) => unknown !== undefined)?.unknown,
-  };
-}
-
-/** What `check` and `join` say of it. `accepted` is the value of `accept_warnings` in the file at `configPath`. */
-export function explainWriteBehind(
-  { caching, unknown }: WriteBehind,
-  configPath: string,
-  accepted: readonly string[],
-): { risk: Diagnostic | false; doubt: Diagnostic | false } {
-  const volumes = new Set(caching.map(({ volume }) => shellWord(volume)));
-  return {
-    risk: caching.length > 0 && {
-      id: WRITE_BEHIND_ID,
-      message: `acknowledged writes to ${namesOf(caching)} wait in GlusterFS's write-behind cache, and are lost if this node dies or is cut off from the storage`,
-      remedy: [
-        'on a server of GlusterFS, run',
-        [...volumes].map((volume) => paste(`gluster volume set ${volume} performance.write-behind off`)),
-        `or, to keep the cache at that risk, set in ${configPath}:`,
-        paste(`accept_warnings = ${[...accepted, WRITE_BEHIND_ID].join(', ')}`),
-      ],
-    },
-    doubt: unknown !== undefined && {
-      id: 'samba-unknown',
-      message: `cannot find out whether writes to a share wait in GlusterFS's write-behind cache: ${unknown}`,
-      remedy: [
-        'on a server of GlusterFS, this has to print off for the volume of each share:',
-        paste('gluster volume get VOLUME performance.write-behind'),
-      ],
-    },
   };
 }

@@ -1,7 +1,7 @@
 // test/ctdb/monitoring.test.ts asks the real testparm.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inspectShares, isCacheOff } from '../../../src/inspect/shares.ts';
+import { inspectShares, isCacheOff } from '../../../../src/inspect/storage/shares.ts';
 
 for (const [text, isOff] of [
   ['', false],
