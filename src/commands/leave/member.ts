@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { chown, readFile, realpath, rename } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { CLIENT_PORT } from '../../bundle/cluster.ts';
+import { readMounts } from '../../inspect/storage/mounts.ts';
 import { asidePrefixOf, findDataPlace, partsOf, readSetting } from '../../setup/member/data.ts';
 import { listMembers, ownerOf } from '../../setup/member/reach.ts';
 import { hasAcl } from '../../setup/node/acl.ts';
@@ -61,9 +62,8 @@ export async function planMember(plan: Plan, { run, clock }: CommandContext): Pr
 
 /** A mount point cannot be renamed, and one further down would bring the data back with the next boot. */
 async function hasMounts(): Promise<boolean> {
-  const mounts = await readFile('/proc/self/mountinfo', 'utf8');
   const directory = `${await realpath(dirname(STATE_DIRECTORY))}/${basename(STATE_DIRECTORY)}/`;
-  return mounts.split('\n').some((line) => `${line.split(' ')[4] ?? ''}/`.startsWith(directory));
+  return (await readMounts()).some(({ point }) => `${point}/`.startsWith(directory));
 }
 
 /** Says what becomes of the other members without this one. */

@@ -1,5 +1,6 @@
 /** Which mounts have the files of a share. It asks no cluster file system, because one that hangs would stop this process. */
 import { readlinkSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 export interface Mount {
@@ -23,13 +24,18 @@ const unescaped = (text: string): string =>
 const mountAt = (path: string, mounts: Mounts): Mount | undefined =>
   mounts.get(path) ?? (path === dirname(path) ? undefined : mountAt(dirname(path), mounts));
 
-/** The mounts in the text of proc_pid_mountinfo(5) that no other hides. Each hides the earlier ones at and below its point. */
-export function parseMounts(mountinfo: string): Mounts {
-  const all = [...mountinfo.matchAll(/^\S+ \S+ (\S+) (\S+) (\S+) .*? - (\S+)/gm)].map(
+/** All mounts of this process, in the order of proc_pid_mountinfo(5). */
+export async function readMounts(mountinfo = '/proc/self/mountinfo'): Promise<Mount[]> {
+  const text = await readFile(mountinfo, 'utf8');
+  return [...text.matchAll(/^\S+ \S+ (\S+) (\S+) (\S+) .*? - (\S+)/gm)].map(
     ([, device = '', root = '', point = '', type = '']) => ({ device, root, point: unescaped(point), type }),
   );
+}
+
+/** Those that no other hides. Each mount hides the earlier ones at and below its point. */
+export function visibleOf(all: readonly Mount[]): Mounts {
   const seen = new Map<string, Mount>();
-  for (const mount of all.reverse())
+  for (const mount of all.toReversed())
     if (mountAt(mount.point, seen) === undefined) seen.set(mount.point, mount);
   return seen;
 }

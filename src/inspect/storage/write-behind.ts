@@ -1,9 +1,8 @@
 /** The shares on a mount of GlusterFS that caches writes. This asks the storage, so it is only for a command that a person runs. */
-import { readFile } from 'node:fs/promises';
 import { outputOf, type RunCommand } from '../../base/command.ts';
 import { errorText } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
-import { type Mount, type Mounts, parseMounts, usedBy } from './mounts.ts';
+import { type Mount, type Mounts, readMounts, usedBy, visibleOf } from './mounts.ts';
 import { readShares } from './shares.ts';
 
 export interface WriteBehind {
@@ -41,13 +40,10 @@ async function readCache(
   return name === '' ? {} : { volume: name.replace(/-write-behind$/, '') };
 }
 
-export async function inspectWriteBehind(
-  run: RunCommand,
-  mountinfo = '/proc/self/mountinfo',
-): Promise<WriteBehind> {
+export async function inspectWriteBehind(run: RunCommand, mountinfo?: string): Promise<WriteBehind> {
   let mounts: Mounts;
   try {
-    mounts = parseMounts(await readFile(mountinfo, 'utf8'));
+    mounts = visibleOf(await readMounts(mountinfo));
   } catch (error) {
     return { caching: [], unknown: errorText(error) };
   }
