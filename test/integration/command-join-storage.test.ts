@@ -13,7 +13,8 @@ const ACCEPT = `echo 'accept_warnings = ${ID}' >>/etc/ctdb/etcd`;
 const MOUNT = `mkdir /run/files
   mount -i -t fuse.glusterfs -o fd=3,rootmode=40000,user_id=0,group_id=0 localhost:/vol /run/files 3<>/dev/fuse`;
 const AWK = `case $2 in /run/files/*) touch /run/asked; . /run/volume ;; *) exec /usr/bin/awk "$@" ;; esac`;
-const [ON, OFF, BROKEN] = ['echo vol-write-behind', 'true', 'exit 2'].map(
+const CLIENT = 'vol-client-0 fs1:/brick';
+const [ON, OFF, BROKEN] = [`echo ${CLIENT} on`, `echo ${CLIENT}`, 'exit 2'].map(
   (one) => `echo ${one} >/run/volume`,
 );
 
@@ -22,7 +23,7 @@ async function nodeOnGluster(list = ROLES['with CTDB and a member']) {
   await site.init(...list);
   const node = await site.addLoneNode();
   await standIn(node, 'awk', AWK);
-  await standIn(node, 'testparm', String.raw`printf '[data]\n\tpath = /run/files/data\n'`);
+  await standIn(node, 'testparm', String.raw`printf '[data]\n\tpath = /run/files/data\n\tread only = No\n'`);
   await node.run(`${MOUNT}; ${ON}`);
   return { ...node, site, [Symbol.dispose]: site[Symbol.dispose] };
 }

@@ -13,7 +13,7 @@ const FILES = 'find /etc/ctdb* /etc/systemd/system /var/lib/ctdb* -type f -exec 
 
 const configure = (node, { global = '', share = '' } = {}) =>
   node.run(`printf '%s\\n' '[global]' 'clustering = yes' 'netbios name = FILES' '${global}' \\
-    '[files]' 'path = /srv/files/share' '${share}' >/etc/samba/smb.conf`);
+    '[files]' 'path = /srv/files/share' 'read only = no' '${share}' >/etc/samba/smb.conf`);
 
 describe("GlusterFS's write-behind", () => {
   const share = new FirstShare();

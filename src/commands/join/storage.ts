@@ -1,7 +1,8 @@
 /** A node that is cut off loses its cached writes sooner with this lock than with a lock file. So a site has to choose that. */
 import { SetupError } from '../../base/errors.ts';
 import { ctdbFile } from '../../ctdb/files/paths.ts';
-import { inspectWriteBehind } from '../../inspect/storage/write-behind.ts';
+import { findSharesOnGluster } from '../../inspect/storage/gluster-mounts.ts';
+import { writeBehindOf } from '../../inspect/storage/write-behind.ts';
 import { readInstalled } from '../../setup/journal/installed.ts';
 import type { Journal } from '../../setup/journal/journal.ts';
 import { findUnrecorded } from '../../setup/journal/unrecorded.ts';
@@ -26,7 +27,8 @@ export async function refuseWriteBehind(
   const configPath = ctdbFile(env, 'etcd');
   const accepted = acceptedIn(await plan.read(configPath));
   if (hasJoined || accepted.includes(WRITE_BEHIND_ID)) return;
-  const { risk, doubt } = explainWriteBehind(await inspectWriteBehind(run), configPath, accepted);
+  const writeBehind = writeBehindOf(await findSharesOnGluster(run));
+  const { risk, doubt } = explainWriteBehind(writeBehind, configPath, accepted);
   if (doubt) plan.warnings.push(doubt);
   if (risk) throw new SetupError(risk.id, risk.message, risk.remedy);
 }

@@ -9,6 +9,8 @@ export interface Mount {
   readonly root: string;
   readonly point: string;
   readonly type: string;
+  /** By its own options, or by those of its superblock. */
+  readonly isReadOnly: boolean;
 }
 
 /** By their points. A site with a dataset for each user has thousands. */
@@ -27,8 +29,14 @@ const mountAt = (path: string, mounts: Mounts): Mount | undefined =>
 /** All mounts of this process, in the order of proc_pid_mountinfo(5). */
 export async function readMounts(mountinfo = '/proc/self/mountinfo'): Promise<Mount[]> {
   const text = await readFile(mountinfo, 'utf8');
-  return [...text.matchAll(/^\S+ \S+ (\S+) (\S+) (\S+) .*? - (\S+)/gm)].map(
-    ([, device = '', root = '', point = '', type = '']) => ({ device, root, point: unescaped(point), type }),
+  return [...text.matchAll(/^\S+ \S+ (\S+) (\S+) (\S+) (r[ow]).*? - (\S+) \S* (r[ow])/gm)].map(
+    ([, device = '', root = '', point = '', own, type = '', superblock]) => ({
+      device,
+      root,
+      point: unescaped(point),
+      type,
+      isReadOnly: own === 'ro' || superblock === 'ro',
+    }),
   );
 }
 

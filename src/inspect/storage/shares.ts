@@ -42,7 +42,7 @@ export function namesOf(shares: readonly { readonly share: string }[]): string {
  * @param names a regular expression for the start of the settings that are wanted
  * @returns the sections that have one of them, or a clause that says why they are unknown
  */
-export async function readShares(run: RunCommand, names: string): Promise<Share[] | string> {
+async function readShares(run: RunCommand, names: string): Promise<Share[] | string> {
   const outcome = await run('sh', ['-c', TESTPARM_SCRIPT, 'sh', names], TIMEOUT_MS);
   if (outcome.kind === 'missing') return []; // no Samba here
   // What testparm prints is left out: several lines, of which the first do not have the cause.
@@ -60,6 +60,40 @@ export async function readShares(run: RunCommand, names: string): Promise<Share[
   return [...shares].map(([share, own]) => {
     const valueOf = (name: string): string | undefined => own.get(name) ?? shares.get('global')?.get(name);
     return { share, modules: valueOf('vfs objects')?.split(/[\s,]+/) ?? [], valueOf };
+  });
+}
+
+/** A share that takes writes, and whose files smbd opens through the kernel. */
+export interface WritableShare {
+  readonly share: string;
+  /** It can have variables. */
+  readonly path: string;
+  /** smbd acknowledges a write only after fsync(2). */
+  readonly isSynced: boolean;
+}
+
+/** smbd drops the quotes at both ends, unless there is another between them (samba, source3/param/loadparm.c). */
+const unquoted = (value: string): string => /^"*([^"]*)"*$/.exec(value)?.[1] ?? value;
+
+/** testparm prints each setting under its main name, so `writeable = yes` arrives as `read only = No`. */
+function takesWrites({ valueOf }: Share): boolean {
+  const hasWriters = valueOf('read only') === 'No' || (valueOf('write list') ?? '') !== '';
+  // A printer's spool files are written whatever `read only` says.
+  return valueOf('available') !== 'No' && (hasWriters || valueOf('printable') === 'Yes');
+}
+
+/** @returns them, or a clause that says why they are unknown */
+export async function readWritableShares(run: RunCommand): Promise<WritableShare[] | string> {
+  const shares = await readShares(
+    run,
+    '(path|read only|write list|printable|available|sync always|strict sync) =',
+  );
+  if (typeof shares === 'string') return shares;
+  return shares.filter(takesWrites).flatMap(({ share, modules, valueOf }) => {
+    const path = unquoted(valueOf('path') ?? '');
+    const hasMount = path !== '' && !modules.some((one) => /^(glusterfs|ceph|ceph_new)$/.test(one));
+    const isSynced = valueOf('sync always') === 'Yes' && valueOf('strict sync') !== 'No';
+    return share !== 'global' && hasMount ? { share, path, isSynced } : [];
   });
 }
 
