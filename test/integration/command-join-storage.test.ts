@@ -1,4 +1,4 @@
-// Which `join` refuses GlusterFS's write-behind, and which commands ask the mount. test/systemd has a real volume.
+// Which `join` refuses GlusterFS's write-behind, and which commands ask the mount and its pool. test/systemd has a real volume.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { NEEDS_FUSE } from '../support/fuse.ts';
@@ -7,6 +7,7 @@ import { ROLES, standIn } from '../support/joined-node.ts';
 import { lacks } from '../support/namespaces.ts';
 
 const ID = 'samba-gluster-cache';
+const LATE = 'samba-gluster-timeout';
 const ACCEPT = `echo 'accept_warnings = ${ID}' >>/etc/ctdb/etcd`;
 
 // Nothing serves this mount, so a stand-in for awk answers in its place.
@@ -18,13 +19,18 @@ const [ON, OFF, BROKEN] = [`echo ${CLIENT} on`, `echo ${CLIENT}`, 'exit 2'].map(
   (one) => `echo ${one} >/run/volume`,
 );
 
+const GLUSTER = `touch /run/asked /run/pool-asked
+  case $2 in info) echo Brick1: fs1:/brick ;; get) printf '%s 1\\n' server.keepalive-time server.keepalive-interval
+    echo network.ping-timeout 20; echo server.tcp-user-timeout $(cat /run/timeout) ;; esac`;
+
 async function nodeOnGluster(list = ROLES['with CTDB and a member']) {
   const site = await makeSite();
   await site.init(...list);
   const node = await site.addLoneNode();
   await standIn(node, 'awk', AWK);
   await standIn(node, 'testparm', String.raw`printf '[data]\n\tpath = /run/files/data\n\tread only = No\n'`);
-  await node.run(`${MOUNT}; ${ON}`);
+  await standIn(node, 'gluster', GLUSTER);
+  await node.run(`${MOUNT}; ${ON}; echo 20 >/run/timeout`);
   return { ...node, site, [Symbol.dispose]: site[Symbol.dispose] };
 }
 
@@ -97,7 +103,7 @@ describe("GlusterFS's write-behind", { skip: lacks('sandbox') || NEEDS_FUSE.skip
   test('refuses nothing where the mount does not tell, and both commands say so', async () => {
     using node = await nodeOnGluster();
     assert.match(await node.run(`${BROKEN}; ${node.join} 2>&1`), /\[samba-unknown\]/);
-    assert.deepEqual(await verdictsOf(node), ['note samba-unknown']);
+    assert.deepEqual(await verdictsOf(node), ['note samba-unknown', 'note samba-unknown']);
   });
 
   test('is a warning of check, also with the old lock and without the fence, and nothing else asks the mount', async () => {
@@ -105,11 +111,20 @@ describe("GlusterFS's write-behind", { skip: lacks('sandbox') || NEEDS_FUSE.skip
     await node.run(`${OFF}; ${node.join}; ${ON}`);
     await node.untilServing();
     assert.equal(await asks(node, 'ctdb_etcd_lock check'), true);
-    for (const words of ['check --plugin', 'status'])
+    for (const words of ['check --plugin', 'status', 'status --openmetrics'])
       assert.equal(await asks(node, `ctdb_etcd_lock ${words}`), false, words);
     await node.run(
       "echo 'fence = no' >>/etc/ctdb/etcd; sed -i 's|lock = .*|lock = /lock|' /etc/ctdb/ctdb.conf",
     );
     assert.deepEqual(await verdictsOf(node), [`warning ${ID}`]);
+  });
+
+  test('bricks that wait too long refuse no join, and are a warning of check that can be accepted', async () => {
+    using node = await nodeOnGluster();
+    await node.run(`${OFF}; echo 42 >/run/timeout; ${node.join}; test ! -e /run/pool-asked`);
+    await node.untilServing();
+    assert.deepEqual(await verdictsOf(node), [`warning ${LATE}`]);
+    await node.run(`sed -i 's/^accept_warnings.*/&, ${LATE}/' /etc/ctdb/etcd`);
+    assert.deepEqual(await verdictsOf(node), [`note ${LATE}`]);
   });
 });

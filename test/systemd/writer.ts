@@ -7,10 +7,10 @@ import { PUBLIC_ADDRESS } from './site.ts';
 
 // Writes numbered records until /root/stop exists, and notes when each was acknowledged. No number is tried twice: smbd can
 // carry out an abandoned attempt after the recovery, and would then truncate the file of the next one.
-const SCRIPT = `for ((n = 1; ; n++)); do
+const scriptOf = (smbclient) => `for ((n = 1; ; n++)); do
   [ ! -e /root/stop ] || exit 0
   echo $n >/root/record
-  timeout 10 smbclient //${PUBLIC_ADDRESS}/files -U alice%secret -c "put /root/record $n" || { sleep 0.2; continue; }
+  timeout 10 ${smbclient} -c "put /root/record $n" || { sleep 0.2; continue; }
   echo $n $(date +%s%3N) >>/root/acknowledged
   sleep 0.5
 done`;
@@ -19,10 +19,10 @@ done`;
 export class Writer {
   #site;
 
-  static async start(site) {
+  static async start(site, smbclient = `smbclient //${PUBLIC_ADDRESS}/files -U alice%secret`) {
     const writer = new Writer();
     writer.#site = site;
-    writeFileSync(join(site.admin.root, 'root/writer'), SCRIPT);
+    writeFileSync(join(site.admin.root, 'root/writer'), scriptOf(smbclient));
     await site.admin.run('systemd-run --unit writer bash /root/writer');
     return writer;
   }

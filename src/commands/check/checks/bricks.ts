@@ -1,0 +1,102 @@
+/** A mount of GlusterFS keeps a write that waits in a cut. Only its bricks can keep that off the data of the file's next owner. */
+import { type Advice, paste } from '../../../base/diagnostic.ts';
+import { shellWord } from '../../../base/shell-word.ts';
+import { giveUpMs } from '../../../ctdb/give-up.ts';
+import type { Facts } from '../../../inspect/facts.ts';
+import { type Bricks, type BrickTimeouts, brickWaitMs } from '../../../inspect/storage/bricks.ts';
+import type { GlusterClient } from '../../../inspect/storage/gluster-mounts.ts';
+import { namesOf } from '../../../inspect/storage/shares.ts';
+import { ONCE_ETCD_WORKS } from '../../nodes-down.ts';
+import { type Findings, note, warning } from '../finding.ts';
+import { silenceLimitsOf } from './silence.ts';
+
+// A client that waits less for a brick would take a busy one for dead.
+const LEAST_PING_TIMEOUT_S = 10;
+
+interface LateShare {
+  readonly share: string;
+  readonly client: GlusterClient;
+  readonly bricks: Bricks;
+}
+
+/** The options for a cluster in which CTDB gives a silent node up after `limitMs`. docs/tuning.md has those of the profiles. */
+export function brickTimeoutsFor(limitMs: number): BrickTimeouts {
+  const timeoutS = Math.max(1, Math.floor((limitMs * 4) / 5 / 1_000));
+  return {
+    'server.tcp-user-timeout': timeoutS,
+    // The timeout counts from the last packet. With rarer probes, a much shorter fault would end an idle connection.
+    'server.keepalive-time': 1,
+    'server.keepalive-interval': 1,
+    'network.ping-timeout': Math.max(timeoutS, LEAST_PING_TIMEOUT_S),
+  };
+}
+
+/** What the site has set shorter stays. */
+function commandsFor({ client, bricks }: LateShare, wanted: BrickTimeouts): string[] {
+  const changes = (Object.keys(wanted) as (keyof BrickTimeouts)[])
+    .filter((name) => (bricks.timeouts[name] || Infinity) > wanted[name])
+    .map((name) => `${name} ${wanted[name]}`);
+  if (!bricks.hasKeepalive) changes.push('transport.keepalive on');
+  return changes.map((change) => `gluster volume set ${shellWord(client.volume)} ${change}`);
+}
+
+function remedyFor(late: readonly LateShare[], wanted: BrickTimeouts): Advice {
+  const points = new Set(late.flatMap(({ client }) => client.points).map(shellWord));
+  // A bind mount that stays keeps the old process, and its connections.
+  const hasBindMounts = late.some(({ client }) => client.points.length > 1);
+  return [
+    'on a server of GlusterFS, run',
+    [...new Set(late.flatMap((one) => commandsFor(one, wanted)))].map(paste),
+    `which ends this warning, but holds only for new mounts. So, ${ONCE_ETCD_WORKS},`,
+    hasBindMounts
+      ? 'reboot one node after the other, each when all are OK and the volume has healed'
+      : [
+          'run this on one node after the other, each when all are OK:',
+          paste(`systemctl stop ctdb && systemctl restart ${[...points].join(' ')} && systemctl start ctdb`),
+        ],
+  ];
+}
+
+/** Also without the fence, and with a lock file: CTDB gives the node up all the same. */
+export function* checkBricks(facts: Facts): Findings {
+  const tunables = facts.ctdb?.tunables;
+  // Another finding says why the tunables are unknown.
+  if (facts.bricks === undefined || tunables === undefined) return;
+  const limitMs = giveUpMs(silenceLimitsOf(tunables, facts));
+  const wanted = brickTimeoutsFor(limitMs);
+  const late: LateShare[] = [];
+  const unknown: { clause: string; volume: string }[] = [];
+  for (const { share, client, bricks, doubt } of facts.bricks) {
+    if (typeof bricks === 'string')
+      unknown.push({
+        clause: doubt ?? bricks,
+        volume: typeof client === 'string' ? 'VOLUME' : client.volume,
+      });
+    else if (typeof client === 'string' || brickWaitMs(bricks) <= limitMs) continue;
+    else if (doubt === undefined) late.push({ share, client, bricks });
+    else unknown.push({ clause: doubt, volume: client.volume });
+  }
+
+  if (late.length > 0) {
+    const waitMs = late.reduce((most, { bricks }) => Math.max(most, brickWaitMs(bricks)), 0);
+    yield warning(
+      'samba-gluster-timeout',
+      `CTDB gives a silent node up after ${limitMs / 1_000} s, and the bricks of ${namesOf(late)} ${waitMs === Infinity ? 'have no such timeout' : `only after ${waitMs / 1_000} s`}, so a write that waits in a cut can later overwrite another node's data`,
+      remedyFor(late, wanted),
+    );
+  }
+  if (unknown[0] === undefined) return;
+  // A site whose bricks are on other machines could not end a warning.
+  yield {
+    ...note(
+      'samba-unknown',
+      `cannot find out whether GlusterFS's bricks give a silent node up before CTDB does: ${unknown[0].clause}`,
+    ),
+    remedy: [
+      `on a server of GlusterFS, this has to show 1 to ${wanted['server.tcp-user-timeout']} for tcp-user-timeout, and 1 for keepalive-time and keepalive-interval; a change holds only for new mounts:`,
+      [...new Set(unknown.map(({ volume }) => shellWord(volume)))].map((volume) =>
+        paste(`gluster volume get ${volume} all | grep -E '^server.(tcp|keep)'`),
+      ),
+    ],
+  };
+}
