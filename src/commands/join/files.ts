@@ -1,4 +1,4 @@
-/** Writes the files of a description. A new key has the rights of `setup/secrets.ts` before it has its content. */
+/** Writes the files of a description. A new key has the rights of `setup/drift/secrets.ts` before it has its content. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { RunCommand } from '../../base/command.ts';
 import type { Bundle } from '../../bundle/format.ts';

@@ -1,6 +1,6 @@
 /**
- * Brings rights to the rule of `setup/secrets.ts`. The law: after these steps nobody but the member can read a file that they
- * could not read before, except ca.pem. The steps come after the renewal, and one that fails is a warning.
+ * Brings rights to the rule of `setup/drift/secrets.ts`. The law: after these steps nobody but the member can read a file that
+ * they could not read before, except ca.pem. The steps come after the renewal, and one that fails is a warning.
  */
 import type { Stats } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -131,7 +131,7 @@ async function planCa({ plan, run }: Repairing, user: KeyUser): Promise<void> {
   plan.addRepair(`let all users read ${FILES.ca}`, () => mustRun(run, 'chmod', 'a+r', FILES.ca));
 }
 
-/** Of any other closed directory, `setup/user-risks.ts` warns. */
+/** Of any other closed directory, `setup/drift/user-risks.ts` warns. */
 async function planDirectory({ plan, run }: Repairing, user: KeyUser): Promise<void> {
   const stats = await statIfPresent(KEY_DIRECTORY);
   if (stats === undefined || isAllowedByMode(stats, user) || !(await isPlain(stats, user, run))) return;
