@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
 import type { RunCommand } from '../../base/command.ts';
 import { paste } from '../../base/diagnostic.ts';
 import { SetupError } from '../../base/errors.ts';
+import { propertiesIn } from '../../base/unit-properties.ts';
 import { formatAdvice, say } from '../../cli/layout.ts';
 import type { Args } from '../../cli/table.ts';
 import { parseLockString } from '../../ctdb/files/lock-string.ts';
@@ -68,8 +69,8 @@ async function findRunningCtdb(
   if (running === 'down') {
     // There is no ctdbd while the unit waits for the storage, or for its restart. Behind another unit, such as a mount that
     // hangs, it is even inactive, and has only a job. That is read first, because it can become a running unit meanwhile.
-    const job = await mustRun(run, 'systemctl', 'show', '--property=Job', 'ctdb');
-    if (!/^Job=[1-9]/m.test(job) && !(await readUnit(run, 'ctdb')).isRunning) return undefined;
+    const { Job: job = '' } = propertiesIn(await mustRun(run, 'systemctl', 'show', '--property=Job', 'ctdb'));
+    if (!/^[1-9]/.test(job) && !(await readUnit(run, 'ctdb')).isRunning) return undefined;
     const message = 'systemd is starting or stopping CTDB';
     return new SetupError('leave-running', message, [
       `${otherLock}; on this node, before you leave, run`,

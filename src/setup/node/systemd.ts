@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { RunCommand } from '../../base/command.ts';
 import { SetupError } from '../../base/errors.ts';
+import { propertiesIn } from '../../base/unit-properties.ts';
 import { mustRun } from './must-run.ts';
 
 export interface UnitState {
@@ -29,19 +30,14 @@ export function requireRootAndSystemd(): void {
 
 /** A unit that does not exist is neither running nor enabled. */
 export async function readUnit(run: RunCommand, service: string): Promise<UnitState> {
-  const text = await mustRun(
-    run,
-    'systemctl',
-    'show',
-    '--property=ActiveState,UnitFileState,NRestarts,MainPID',
-    service,
-  );
+  const properties = '--property=ActiveState,UnitFileState,NRestarts,MainPID';
+  const unit = propertiesIn(await mustRun(run, 'systemctl', 'show', properties, service));
   return {
-    isRunning: !/^ActiveState=(?:inactive|failed)$/m.test(text),
-    isActive: /^ActiveState=active$/m.test(text),
-    hasRestarted: /^(?:NRestarts=[1-9]|ActiveState=activating)/m.test(text),
-    isEnabled: /^UnitFileState=enabled$/m.test(text),
-    isMasked: /^UnitFileState=masked/m.test(text),
-    pid: Number(/^MainPID=(\d+)/m.exec(text)?.[1] ?? 0),
+    isRunning: unit.ActiveState !== 'inactive' && unit.ActiveState !== 'failed',
+    isActive: unit.ActiveState === 'active',
+    hasRestarted: Number(unit.NRestarts) > 0 || unit.ActiveState === 'activating',
+    isEnabled: unit.UnitFileState === 'enabled',
+    isMasked: unit.UnitFileState?.startsWith('masked') === true,
+    pid: Number(unit.MainPID ?? 0),
   };
 }
