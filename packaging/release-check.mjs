@@ -77,7 +77,8 @@ for (const tag of output('git', 'tag', '--points-at', 'HEAD', 'v[0-9]*').split('
   found.push(['the tag of HEAD', tag, `v${version}`]);
 for (const [name, pinned] of Object.entries(runtimes)) found.push([name, pinned, latestOf(name, pinned)]);
 const head = new Commit(values.root);
-const missing = stepsOf(head.paths).filter((step) => head.passOf(step) === undefined);
+const steps = stepsOf(head.paths);
+const missing = steps.filter((step) => head.passOf(step) === undefined);
 const names = missing.map(({ name }) => name).join(' ');
 found.push(['steps of .ci/run --release that have not passed', names || 'none', 'none']);
 found.push([RECORD, output('git', 'status', '--porcelain', RECORD) ? 'changed' : 'committed', 'committed']);
@@ -86,3 +87,6 @@ for (const [place, is, want] of found) {
   console.log(is === want ? `${place}: ${is}` : `${place}: ${is}, want ${want}`);
   if (is !== want) process.exitCode = 1;
 }
+// Only a person can tell whether the cause of a failure lets the release go out.
+for (const step of steps)
+  for (const log of head.failuresOf(step)) console.log(`${step.name} has failed: ${log}`);

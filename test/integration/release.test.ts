@@ -1,13 +1,13 @@
 // How `.ci/run --release` skips, voids and resumes, with steps of shell in a throw-away repository.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { shellWord } from '../../src/base/shell-word.ts';
 import { Commit, RECORD } from '../release/commit.ts';
 import { runSteps } from '../release/run-steps.ts';
-import { isRunning, spawnTied, temporaryDirectory } from '../support/processes.ts';
+import { isRunning, run as runProgram, spawnTied, temporaryDirectory } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
 
 /** A step that depends on the files whose names begin with its own, and notes that it has run. */
@@ -86,6 +86,65 @@ void describe(
       assert.deepEqual(await run(steps), ['passed', 'a']);
       const logs = globSync(join(root, '.cache/logs/a/*/*')).sort();
       assert.equal(logs.map((log) => readFileSync(log, 'utf8')).join(), 'bad,bad,good,good');
+    });
+
+    test('shows in its table how often a step has failed since its files last changed, also after a pass', async () => {
+      const { root, shell, commit } = await makeCheckout();
+      for (const name of ['main.ts', 'commit.ts', 'run-steps.ts', 'confine.sh'])
+        cpSync(join(import.meta.dirname, '../release', name), join(root, 'test/release', name));
+      writeFileSync(
+        join(root, 'test/release/steps.ts'),
+        `export const SETUPS = {};
+        export const stepsOf = () => Object.entries({ a: 'cat state; grep -q good state', b: 'true' }).map(([name, command]) =>
+          ({ name, command, lane: 'alone', needs: [], dependsOn: (path) => path === name }));`,
+      );
+      commit('echo state >>.gitignore; printf bad >state');
+      /** The exit status, the result and the failures of each step, and what the logs below the table hold. */
+      const tableOf = async (checkout, ...args) => {
+        const main = join(checkout, 'test/release/main.ts');
+        const { status, stdout } = await runProgram(process.execPath, [main, ...args]);
+        const rows = stdout
+          .matchAll(/^(\w) +(\w+) +(\d*) +\d+:\d\d/gm)
+          .map((row) => row.slice(1).join(' ').trim());
+        const logs = stdout.match(/(?<=^ +)\.cache.*/gm) ?? [];
+        return [status, ...rows, ...logs.map((log) => readFileSync(join(root, log), 'utf8'))];
+      };
+      assert.deepEqual(await tableOf(root), [1, 'a FAILED 1', 'b passed', 'bad']);
+      shell('printf worse >state');
+      commit('touch other');
+      assert.deepEqual(await tableOf(root), [1, 'a FAILED 2', 'b passed', 'bad', 'worse']);
+      shell('printf good >state');
+      const passed = [0, 'a passed 2', 'b passed', 'bad', 'worse'];
+      assert.deepEqual(await tableOf(root), passed);
+      assert.deepEqual(await tableOf(root, 'b'), [0, 'b passed', 'bad', 'worse']);
+
+      // CONTRIBUTING.md has a step run afresh in this way.
+      shell(`sed -i '/"a": {/,/}/{/"commit"/d}' ${RECORD}`);
+      assert.deepEqual(await tableOf(root, '--list'), [1, 'b passed', 'bad', 'worse']);
+      assert.deepEqual(await tableOf(root), passed);
+      commit('echo clone >>.gitignore');
+      shell('git clone -q . clone');
+      assert.deepEqual(await tableOf(join(root, 'clone'), '--list'), passed);
+
+      commit('echo 1 >a');
+      assert.deepEqual(await tableOf(root), [0, 'a passed', 'b passed']);
+    });
+
+    test('records a failure at once, also of a step that skips tests or whose file is edited, and no interruption', async () => {
+      const { root, run, pid } = await makeCheckout();
+      const steps = [
+        step('a', 'echo 1 >a; false'),
+        step('b', 'echo "ℹ tests 0"'),
+        step('c', 'echo $$ >pid; sleep 1000'),
+      ];
+      const failures = () => steps.map((one) => new Commit(root).failuresOf(one).length);
+      const interruption = new AbortController();
+      const running = run(steps, { signal: interruption.signal });
+      await pid();
+      const meanwhile = failures();
+      interruption.abort();
+      assert.deepEqual(await running, ['FAILED,FAILED,interrupted', 'a,b,c']);
+      assert.deepEqual([meanwhile, failures()], Array(2).fill([1, 1, 0]));
     });
 
     test('runs six clusters at a time on four processors', async () => {

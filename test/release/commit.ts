@@ -1,10 +1,13 @@
-// The commit that is verified, and the record of the steps that have passed for it.
+// The commit that is verified, and the record of the steps that have passed or failed for it.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The last pass of each step. No step depends on this file, so the commit that adds a pass has that pass too. */
+/**
+ * The last pass of each step, and its failures with the same files. No step depends on this file, so the commit that adds a
+ * pass has that pass too.
+ */
 export const RECORD = 'test/release/passed.json';
 
 export class Commit {
@@ -33,17 +36,35 @@ export class Commit {
 
   /** `{ commit, seconds }`; undefined unless the step has passed with the same command and files. */
   passOf(step) {
-    const pass = this.#readPasses()[step.name];
-    return pass?.inputs === this.#hashInputs(step) ? pass : undefined;
+    const entry = this.#entryOf(step);
+    return entry.commit === undefined ? undefined : entry;
+  }
+
+  /** The log of each run that has failed with the same command and files. */
+  failuresOf(step) {
+    return this.#entryOf(step).failures ?? [];
   }
 
   recordPass(step, seconds) {
-    const pass = { inputs: this.#hashInputs(step), commit: this.id, seconds };
-    const passes = { ...this.#readPasses(), [step.name]: pass };
-    writeFileSync(join(this.root, RECORD), `${JSON.stringify(passes, null, 2)}\n`);
+    this.#update(step, { commit: this.id, seconds });
   }
 
-  #readPasses() {
+  recordFailure(step, log) {
+    this.#update(step, { failures: [...this.failuresOf(step), log] });
+  }
+
+  #entryOf(step) {
+    const inputs = this.#hashInputs(step);
+    const entry = this.#readRecord()[step.name];
+    return entry?.inputs === inputs ? entry : { inputs };
+  }
+
+  #update(step, fields) {
+    const record = { ...this.#readRecord(), [step.name]: { ...this.#entryOf(step), ...fields } };
+    writeFileSync(join(this.root, RECORD), `${JSON.stringify(record, null, 2)}\n`);
+  }
+
+  #readRecord() {
     return JSON.parse(readFileSync(join(this.root, RECORD), 'utf8'));
   }
 

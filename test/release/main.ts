@@ -7,7 +7,7 @@ import { SETUPS, stepsOf } from './steps.ts';
 const USAGE = `Usage: .ci/run --release [--list] [STEP]...
 
 Runs each step that has not passed with the files of this commit, and exits with 0 if all have passed then. Needs root.
-Writes the passes into ${RECORD}, which you commit, and the logs into .cache/logs.
+Writes passes and failures into ${RECORD}, which you commit, and the logs into .cache/logs.
 
   STEP    only this one, such as ctdb/handover, or this group, such as ctdb
   --list  only prints the table of the steps`;
@@ -37,12 +37,23 @@ const outcomes = args.includes('--list')
   : await runSteps({ commit, steps, setups: SETUPS, signal: interruption.signal, say });
 
 const width = Math.max(...['step', ...outcomes.keys()].map((name) => name.length));
-const row = (name, result, time, note) =>
-  console.log(`${name.padEnd(width)}  ${result.padEnd(11)}  ${time.padStart(6)}  ${note}`.trimEnd());
+const row = (name, result, failures, time, note) =>
+  console.log(
+    `${name.padEnd(width)}  ${result.padEnd(11)}  ${failures.padStart(8)}  ${time.padStart(6)}  ${note}`.trimEnd(),
+  );
 console.log();
-row('step', 'result', 'min:s', '');
-for (const [name, { result, seconds, note = '' }] of outcomes)
-  row(name, result, seconds === undefined ? '' : clock(seconds), note);
+row('step', 'result', 'failures', 'min:s', '');
+for (const step of steps) {
+  const { result, seconds, note = '' } = outcomes.get(step.name);
+  const failures = String(commit.failuresOf(step).length || '');
+  row(step.name, result, failures, seconds === undefined ? '' : clock(seconds), note);
+}
+// Of all steps, so that a run of one group does not end as if nothing had failed.
+const logs = all.flatMap((step) => commit.failuresOf(step));
+if (logs.length > 0)
+  console.log(
+    `\nThese runs have failed with the files of this commit. Find the cause of each:\n  ${logs.join('\n  ')}`,
+  );
 const passed = all.filter((step) => commit.passOf(step) !== undefined).length;
 console.log(
   `\n${passed} of all ${all.length} steps have passed for ${commit.id.slice(0, 7)}. This run took ${elapsed()}.`,

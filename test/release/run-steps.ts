@@ -1,4 +1,4 @@
-// Runs the steps that have not passed for a commit, and records those that pass.
+// Runs the steps that have not passed for a commit, and records each pass and each failure.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
@@ -35,9 +35,10 @@ async function execute(name, words, root, signal) {
   signal.removeEventListener('abort', stop);
   const seconds = Math.round((performance.now() - beganMs) / 1_000);
   if (signal.aborted) return { result: 'interrupted', seconds };
-  if (status !== 0) return { result: 'FAILED', seconds, note: relative(root, log) };
+  const failure = { result: 'FAILED', seconds, log: relative(root, log) };
+  if (status !== 0) return { ...failure, note: failure.log };
   if (NOT_RUN.test(readFileSync(log, 'utf8')))
-    return { result: 'FAILED', seconds, note: `it skipped tests: ${relative(root, log)}` };
+    return { ...failure, note: `it skipped tests: ${failure.log}` };
   return { result: 'passed', seconds };
 }
 
@@ -79,6 +80,8 @@ export async function runSteps({ commit, steps, setups, signal, say, processors 
         const words = [...wrap, 'bash', '-c', step.command];
         const outcome = await execute(step.name, words, commit.root, signal);
         outcomes.set(step.name, outcome);
+        // Also if a file was edited meanwhile: an edit that is taken back must not hide the failure.
+        if (outcome.result === 'FAILED') commit.recordFailure(step, outcome.log);
         if (outcome.result === 'passed' && isAsCommitted(step)) commit.recordPass(step, outcome.seconds);
         const { result, note = '' } = outcomes.get(step.name);
         say(`${step.name}: ${result} after ${outcome.seconds} s ${note}`.trim());
