@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { removeTemporaryDirectory, runChecked, temporaryDirectory } from '../support/processes.ts';
 import { ROUNDS, takeTurns, turnsOf } from './compare/alone.ts';
 import { EXCEPTIONS } from './compare/exceptions.ts';
-import { judge } from './compare/judgment.ts';
+import { judge, trialsIn } from './compare/judgment.ts';
 import { makeBed, measure, measurePause } from './compare/measure.ts';
 import { hashOf, hashOfBed, resultsIn } from './compare/results.ts';
 import { ALONE_ROWS, ROWS } from './compare/rows.ts';
@@ -152,7 +152,7 @@ const locks = values.lock === undefined ? Object.keys(stores) : [values.lock];
 
 function judged(row) {
   const own = results.filter((result) => result.row === row.name);
-  return { row, results: own, ...judge(row, own, EXCEPTIONS) };
+  return { row, results: trialsIn(own), ...judge(row, own, EXCEPTIONS) };
 }
 
 /** The trials under way, each with the promise of its end. Those of one `kind` can share a cluster. */
@@ -197,14 +197,19 @@ function nextTask(isWanted, kind) {
 }
 
 function record({ row, lock, isStarved }, result) {
-  if (isStarved && (starvedTrials += 1) <= MOST_STARVED_TRIALS)
-    return say(`${row.name}, ${lock}: is run again, because a cluster with a lock file has looped`);
-  const entry = { row: row.name, lock, release, load: loadavg()[0], ...result };
-  results.push(entry);
-  stores[lock].add(entry);
-  say(
-    `${row.name}, ${lock}: ${result.failure ?? `pause of ${result.pauseS.toFixed(1)} s; ${result.figures}`}`,
-  );
+  const keep = (fields) => {
+    const entry = { row: row.name, lock, release, load: loadavg()[0], ...fields };
+    results.push(entry);
+    stores[lock].add(entry);
+  };
+  const { failure, pauseS, figures, losses = [], overlapS } = result;
+  const isRepeated = isStarved && (starvedTrials += 1) <= MOST_STARVED_TRIALS;
+  // The next trial takes the place of one that was starved or not measured. That can excuse a pause, but never a loss.
+  if (lock === 'ours' && losses.length > 0 && (isRepeated || failure !== undefined))
+    keep({ isOnlyLoss: true, losses, overlapS });
+  if (!isRepeated) keep(result);
+  say(`${row.name}, ${lock}: ${failure ?? `pause of ${pauseS.toFixed(1)} s; ${figures}`}`);
+  if (isRepeated) say(`${row.name}, ${lock}: is run again, because a cluster with a lock file has looped`);
   const { verdict, findings, trials } = judged(row);
   const next = verdict === 'open' ? `goes on to ${trials} trials with each lock` : verdict;
   for (const { condition, text, exception } of findings)

@@ -10,6 +10,12 @@ const MOST_TRIALS = 7;
 
 const pausesOf = (results) => results.map(({ pauseS }) => pauseS);
 
+const least = (numbers) => Math.min(...numbers);
+const most = (numbers) => Math.max(...numbers);
+
+/** The results that count as trials. */
+export const trialsIn = (results) => results.filter(({ isOnlyLoss }) => !isOnlyLoss);
+
 /** A condition that each entry of a trial's `list` breaks. */
 const never =
   (list) =>
@@ -52,10 +58,16 @@ const ROW_CONDITIONS = {
     leaderTimeouts !== 0 && { amount: leaderTimeouts, text: 'CTDB has waited for its leader timeout' },
 };
 
+const fails = (findings) => findings.some(({ exception }) => exception === undefined);
+
+/** Each part of the list that begins with its first entry. */
+const beginningsOf = (list) => list.map((_, index) => list.slice(0, index + 1));
+
 /**
  * Returns the `findings` as `{ condition, text, exception? }`, how many `trials` the row needs with each lock, and the `verdict`:
  * `passed`, `failed`, or `open` while trials are missing.
- * @param results those of measure.ts so far, each with its `lock`. One that could not be measured has only a `failure`
+ * @param results those of measure.ts so far, each with its `lock`. One that could not be measured has a `failure`. One with
+ *   `isOnlyLoss` is no trial: it has the losses of a trial whose other figures do not count
  */
 export function judge(row, results, exceptions) {
   const findingsOf = (conditions, ...args) =>
@@ -65,41 +77,47 @@ export function judge(row, results, exceptions) {
       const covers = (one) => one.condition === condition && one.fits(row) && found.amount <= one.most;
       return { condition, text: found.text, exception: exceptions.find(covers)?.name };
     });
-  const fails = (findings) => findings.some(({ exception }) => exception === undefined);
 
+  const losses = results
+    .filter(({ isOnlyLoss }) => isOnlyLoss)
+    .flatMap((result) => findingsOf({ loss: TRIAL_CONDITIONS.loss }, result));
   const unmeasured = results.flatMap(({ lock, failure }) =>
     failure === undefined ? [] : { condition: 'not measured', text: `${lock}: ${failure}` },
   );
-  if (unmeasured.length > 0) return { verdict: 'failed', findings: unmeasured, trials: 0 };
+  if (unmeasured.length > 0) return { verdict: 'failed', findings: [...losses, ...unmeasured], trials: 0 };
 
-  const { ours = [], fcntl: file = [] } = Object.groupBy(results, ({ lock }) => lock);
+  const { ours = [], fcntl: file = [] } = Object.groupBy(trialsIn(results), ({ lock }) => lock);
   const isCompared = row.locks.includes('fcntl');
-  const pairs = isCompared ? Math.min(ours.length, file.length) : ours.length;
+  const pairsOf = (ours, file) => (isCompared ? Math.min(ours.length, file.length) : ours.length);
+  const pairs = pairsOf(ours, file);
   const fewest = row.electsAtOnce ? TRIALS_IF_OVER : 1;
-  const certain = ours
-    .flatMap((result) => findingsOf(TRIAL_CONDITIONS, result, file))
+  const certain = [...losses, ...ours.flatMap((result) => findingsOf(TRIAL_CONDITIONS, result, file))]
     // Only a trial with the lock file shows which events are missed anyway.
     .filter(({ condition }) => pairs > 0 || !['releaseip', 'takeip'].includes(condition));
   if (pairs === 0) return { verdict: fails(certain) ? 'failed' : 'open', findings: certain, trials: fewest };
 
-  const [oursS, fileS] = [pausesOf(ours), isCompared ? pausesOf(file) : [0]];
-  const timeouts = ours.map(({ leaderTimeouts }) => leaderTimeouts);
-  const medians = { oursS: median(oursS), fileS: median(fileS), leaderTimeouts: median(timeouts) };
-  const ofMedians = findingsOf(ROW_CONDITIONS, medians);
-  const findings = [...certain, ...ofMedians];
+  const findingsBy = (ofOurs, ofFile, ours, file) =>
+    findingsOf(ROW_CONDITIONS, {
+      oursS: ofOurs(pausesOf(ours)),
+      fileS: isCompared ? ofFile(pausesOf(file)) : 0,
+      leaderTimeouts: ofOurs(ours.map(({ leaderTimeouts }) => leaderTimeouts)),
+    });
+  const findings = [...certain, ...findingsBy(median, median, ours, file)];
   if (fails(certain)) return { verdict: 'failed', findings, trials: fewest };
 
-  // An odd number, so that the median is a trial's.
-  let trials = Math.max(fewest, pairs + 1 - (pairs % 2));
-  if (fails(ofMedians) && trials === pairs) {
-    const best = {
-      oursS: Math.min(...oursS),
-      fileS: Math.max(...fileS),
-      leaderTimeouts: Math.min(...timeouts),
-    };
-    const failsAtBest = fails(findingsOf(ROW_CONDITIONS, best));
-    if (pairs < TRIALS_IF_OVER || (!failsAtBest && pairs < MOST_TRIALS)) trials += 2;
-  }
+  const trialsCalledFor = (ours, file) => {
+    const done = pairsOf(ours, file);
+    // An odd number, so that the median is a trial's.
+    const trials = Math.max(fewest, done + 1 - (done % 2));
+    if (trials > done || !fails(findingsBy(median, median, ours, file))) return trials;
+    const failsAtBest = fails(findingsBy(least, most, ours, file));
+    return done < TRIALS_IF_OVER || (!failsAtBest && done < MOST_TRIALS) ? trials + 2 : trials;
+  };
+  // A call for more trials stands, also if the first of them brings the medians together.
+  const calls = beginningsOf(ours).flatMap((some) =>
+    (isCompared ? beginningsOf(file) : [[]]).map((others) => trialsCalledFor(some, others)),
+  );
+  const trials = most(calls);
   if (pairs < trials) return { verdict: 'open', findings, trials };
   return { verdict: fails(findings) ? 'failed' : 'passed', findings, trials };
 }

@@ -157,9 +157,10 @@ async function replaceClients(bed) {
 }
 
 /**
- * Resolves to the `result` that judgment.ts reads, and to whether the cluster `isFit` for another trial. Rejects if the trial
- * could not be measured. The pause of a fault that ends by itself includes the node's return. That of another fault ends when the
- * other nodes serve all clients, because an administrator chooses the time of the return.
+ * Resolves to the `result` that judgment.ts reads, and to whether the cluster `isFit` for another trial. A trial that could
+ * not be measured has a `failure` and its losses, or rejects if it could not even be played. The pause of a fault that ends by
+ * itself includes the node's return. That of another fault ends when the other nodes serve all clients, because an administrator
+ * chooses the time of the return.
  */
 export async function measure(bed, { role, fault, lengthS, limits, electsAtOnce }) {
   const { ctdb, clients } = bed;
@@ -192,42 +193,50 @@ export async function measure(bed, { role, fault, lengthS, limits, electsAtOnce 
     },
   });
   const textsOf = (...kinds) => played.faults.flatMap(({ kind, text }) => (kinds.includes(kind) ? text : []));
-  assert.deepEqual(textsOf('unexpected'), []);
-  const isFit = textsOf('not back').length === 0 && (!wereServed || (await comesToRest(bed)));
-
-  const seen = clients.saw(fromMs, toMs ?? Date.now());
-  const hung = seen.filter(({ pauseS }) => pauseS >= CLIENT_TIMEOUT_S);
-  const damage = damageOf(clients);
-  const after = await addressesOfAll();
-  const events = ctdb.nodes.map((one) => readFileSync(logOf(one, 'address-events'), 'utf8'));
-  // The rivals connect to their node's own address, which it keeps when it is banned. smbd panics at each such connection, with
-  // any lock, so that node's log then says nothing about the clients of public addresses.
-  const areRivalsRefused = trial.judge.lines(BANNED, [trial.third]).length > 0;
-  const result = {
-    pauseS: Math.max(...seen.map(({ pauseS }) => pauseS)),
-    leaderTimeouts: electsAtOnce ? await trial.judge.leaderTimeouts() : undefined,
-    losses: [...textsOf('records lost', 'granted twice'), ...damage],
+  let damage;
+  const lossOf = () => ({
+    losses: [...textsOf('records lost', 'granted twice'), ...(damage ??= damageOf(clients))],
     overlapS: windowMsOf(played, fault === 'stall' ? { wokeAtMs } : {}) / 1_000,
-    hangs: [
-      ...hung.map(({ address, pauseS }) => `a client of ${address} waited for ${pauseS.toFixed(0)} s`),
-      ...(wereServed ? [] : [STILL_WAITS]),
-      ...(isFit ? [] : [textsOf('not back')[0] ?? 'the cluster or a client did not come back']),
-    ],
-    panics: ctdb.others(...(areRivalsRefused ? [trial.third] : [])).flatMap(panicsOf),
-    missedEvents: ctdb.nodes.flatMap(({ pnn }) =>
-      missedEvents(before[pnn], events[pnn], after[pnn]).map((event) => `${event} on node ${pnn}`),
-    ),
-    stops: textsOf('needless stop'),
-    longBans: textsOf('ban of 300 s'),
-    errors: [
-      ...textsOf('fence failed'),
-      ...(fault === 'handover' ? trial.judge.lines(RECOVERED).slice(0, 1) : []),
-    ],
-    figures: `node ${node.pnn} at ${new Date(fromMs).toISOString()}; ${played.figures}`,
-  };
-  // A damaged file or a client that hangs would count against the next trial.
-  if (isFit && (damage.length > 0 || !wereServed)) await replaceClients(bed);
-  return { result, isFit };
+  });
+  try {
+    assert.deepEqual(textsOf('unexpected'), []);
+    const isFit = textsOf('not back').length === 0 && (!wereServed || (await comesToRest(bed)));
+
+    const seen = clients.saw(fromMs, toMs ?? Date.now());
+    const hung = seen.filter(({ pauseS }) => pauseS >= CLIENT_TIMEOUT_S);
+    const loss = lossOf();
+    const after = await addressesOfAll();
+    const events = ctdb.nodes.map((one) => readFileSync(logOf(one, 'address-events'), 'utf8'));
+    // The rivals connect to their node's own address, which it keeps when it is banned. smbd panics at each such connection, with
+    // any lock, so that node's log then says nothing about the clients of public addresses.
+    const areRivalsRefused = trial.judge.lines(BANNED, [trial.third]).length > 0;
+    const result = {
+      pauseS: Math.max(...seen.map(({ pauseS }) => pauseS)),
+      leaderTimeouts: electsAtOnce ? await trial.judge.leaderTimeouts() : undefined,
+      ...loss,
+      hangs: [
+        ...hung.map(({ address, pauseS }) => `a client of ${address} waited for ${pauseS.toFixed(0)} s`),
+        ...(wereServed ? [] : [STILL_WAITS]),
+        ...(isFit ? [] : [textsOf('not back')[0] ?? 'the cluster or a client did not come back']),
+      ],
+      panics: ctdb.others(...(areRivalsRefused ? [trial.third] : [])).flatMap(panicsOf),
+      missedEvents: ctdb.nodes.flatMap(({ pnn }) =>
+        missedEvents(before[pnn], events[pnn], after[pnn]).map((event) => `${event} on node ${pnn}`),
+      ),
+      stops: textsOf('needless stop'),
+      longBans: textsOf('ban of 300 s'),
+      errors: [
+        ...textsOf('fence failed'),
+        ...(fault === 'handover' ? trial.judge.lines(RECOVERED).slice(0, 1) : []),
+      ],
+      figures: `node ${node.pnn} at ${new Date(fromMs).toISOString()}; ${played.figures}`,
+    };
+    // A damaged file or a client that hangs would count against the next trial.
+    if (isFit && (damage.length > 0 || !wereServed)) await replaceClients(bed);
+    return { result, isFit };
+  } catch ({ message }) {
+    return { result: { failure: message, ...lossOf() }, isFit: false };
+  }
 }
 
 /**

@@ -5,9 +5,11 @@ import { describe, it } from 'node:test';
 import { missedEvents } from '../../ctdb/compare/address-events.ts';
 import { EXCEPTIONS } from '../../ctdb/compare/exceptions.ts';
 import { judge } from '../../ctdb/compare/judgment.ts';
+import { measure } from '../../ctdb/compare/measure.ts';
 import { resultsIn } from '../../ctdb/compare/results.ts';
 import { ROWS } from '../../ctdb/compare/rows.ts';
 import { tablesOf } from '../../ctdb/compare/table.ts';
+import { Trial } from '../../ctdb/support/trial.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const rowNamed = (wanted) => ROWS.find(({ name }) => name === wanted) ?? assert.fail(`no row ${wanted}`);
@@ -79,6 +81,38 @@ void describe('the comparison with a lock file', () => {
     assert.equal(verdictOf([20, 10, 11], [10, 10]), 'open 3');
     assert.equal(verdictOf([20, 10, 11], [10, 10, 10]), 'passed');
     assert.equal(verdictOf([77, 76, 78], [28, 27, 30]), 'failed pause');
+  });
+
+  void it('lets a call for more trials stand, whichever lock has the next result', () => {
+    assert.equal(verdictOf([17.2, 8.1], [8.4]), 'open 3');
+    assert.equal(verdictOf([17.2, 8.1, 8], [8.4]), 'open 3');
+    assert.equal(verdictOf([17.2], [8.4, 17]), 'open 3');
+    assert.equal(verdictOf([20, 20, 11, 10, 10], [10, 10, 10]), 'open 5');
+    assert.equal(verdictOf([20, 20, 11, 10, 10], Array(5).fill(10)), 'passed');
+    assert.equal(verdictOf([8], [8, 9, 8]), 'passed');
+  });
+
+  void it('judges the loss of a trial that does not count like any other, and nothing else of it', () => {
+    const loss = { isOnlyLoss: true, pauseS: undefined, losses: ['3 records'], overlapS: 1 };
+    assert.equal(verdictOf([loss], []), 'failed loss');
+    assert.equal(verdictOf([loss, 10], [10]), 'failed loss');
+    assert.equal(verdictOf([loss, { failure: 'no takeover' }], [10]), 'failed loss not measured');
+    const stated = { row: 'default leader stall 50', exceptions: EXCEPTIONS };
+    assert.equal(verdictOf([loss], [10], stated), 'open 1');
+    assert.equal(verdictOf([loss, 10], [10], stated), 'passed paused-machine');
+    assert.equal(verdictOf([{ ...loss, overlapS: 1.6 }, 10], [10], stated), 'failed loss');
+  });
+
+  void it('keeps the losses of a trial that could not be measured to its end', async (t) => {
+    const faults = ['unexpected', 'records lost', 'granted twice'].map((kind) => ({ kind, text: kind }));
+    t.mock.method(Trial, 'begin', async () => ({
+      plansOf: () => [],
+      play: async () => ({ faults, outcomes: [] }),
+    }));
+    const bed = { ctdb: { nodes: [] }, clients: { compare: () => assert.fail('damage') } };
+    const { result, isFit } = await measure(bed, rowNamed('default leader cut 14'));
+    assert.match(result.failure, /unexpected/);
+    assert.deepEqual([result.losses, isFit], [['records lost', 'granted twice', 'damage'], false]);
   });
 
   void it('repeats up to seven times while some pair is within the bound', () => {
