@@ -24,7 +24,7 @@ import {
   UNIT,
 } from '../support/joined-node.ts';
 import { lacks } from '../support/namespaces.ts';
-import { PREVIOUS } from '../support/previous-release.ts';
+import { PREVIOUS, RELEASE_1_12 } from '../support/previous-release.ts';
 
 describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, () => {
   for (const [role, list] of Object.entries(ROLES)) {
@@ -38,16 +38,20 @@ describe('a node that has drifted', { skip: lacks('sandbox'), concurrency: 2 }, 
       await assertMended(node, /^warning joined-at-risk/);
     });
 
-    test(
-      `${role} from the previous release lacks only the member's new unit`,
-      { skip: PREVIOUS.lacking },
-      async () => {
-        using node = await joined(list, PREVIOUS);
-        if (role !== 'without a member') await assertMended(node, /outdated [^,]+\/ctdb-etcd\.service$/);
-        assert.deepEqual(await findings(node), []);
-      },
-    );
+    test(`${role} is not one that the previous release has set up`, { skip: PREVIOUS.lacking }, async () => {
+      using node = await joined(list, PREVIOUS);
+      assert.deepEqual(await findings(node), []);
+    });
   }
+
+  test(
+    "lacks only the member's new unit if 1.12.0 has set it up",
+    { skip: RELEASE_1_12.lacking },
+    async () => {
+      using node = await joined(ROLES['with CTDB and a member'], RELEASE_1_12);
+      await assertMended(node, /outdated [^,]+\/ctdb-etcd\.service$/);
+    },
+  );
 
   test("has another node's drop-in or settings until join", async () => {
     using node = await joined(ROLES['without a member']);

@@ -171,7 +171,7 @@ describe('join', { skip: lacks('sandbox'), concurrency: 3 }, () => {
   );
 
   test(
-    'another format of the bundle is no change but to cluster.json, in either direction',
+    'the present format of the bundle is no change but to cluster.json',
     { skip: RELEASE_1_11.lacking },
     async () => {
       using site = await makeSite();
@@ -182,19 +182,14 @@ describe('join', { skip: lacks('sandbox'), concurrency: 3 }, () => {
         `${old} init --name FILES --out ${site.directory} ${WITHOUT_MEMBER.join(' ')}; ${oldJoin}`,
       );
       await fs1.run("ctdb-config get cluster 'cluster lock' >/run/reclock");
-      for (const [join, format] of [
-        [fs1.join, 2],
-        [oldJoin, 1],
-      ]) {
-        const stepsOfJoin = async () => (await fs1.run(`${join} 2>&1`)).match(/^Done: \S+ \S+|restart/gm);
-        // The text of the script differs between the releases too.
-        assert.deepEqual(
-          await stepsOfJoin(),
-          ['etcdctl.sh', 'cluster.json'].map((name) => `Done: update /etc/ctdb-etcd/${name}`),
-        );
-        assert.equal(await stepsOfJoin(), null);
-        await fs1.run(`grep '"ctdb_etcd_lock ${format}"' /etc/ctdb-etcd/cluster.json`);
-      }
+      const stepsOfJoin = async () => (await fs1.run(`${fs1.join} 2>&1`)).match(/^Done: \S+ \S+|restart/gm);
+      // The text of the script differs between the releases too.
+      assert.deepEqual(
+        await stepsOfJoin(),
+        ['etcdctl.sh', 'cluster.json'].map((name) => `Done: update /etc/ctdb-etcd/${name}`),
+      );
+      assert.equal(await stepsOfJoin(), null);
+      await fs1.run(`grep '"ctdb_etcd_lock 2"' /etc/ctdb-etcd/cluster.json`);
     },
   );
 

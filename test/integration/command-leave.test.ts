@@ -11,6 +11,7 @@ import {
   RELEASE_1_4,
   RELEASE_1_10_1,
   RELEASE_1_11,
+  RELEASE_1_12,
 } from '../support/previous-release.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -147,7 +148,15 @@ describe('leave', { skip: lacks('sandbox') }, () => {
       assert.deepEqual(await stateOf(node), original);
     });
 
-  for (const release of [RELEASE_1_2, RELEASE_1_3, RELEASE_1_4, RELEASE_1_10_1, RELEASE_1_11, PREVIOUS])
+  for (const release of [
+    RELEASE_1_2,
+    RELEASE_1_3,
+    RELEASE_1_4,
+    RELEASE_1_10_1,
+    RELEASE_1_11,
+    RELEASE_1_12,
+    PREVIOUS,
+  ])
     test(
       `undoes a set-up of release ${release.version} that was renewed since`,
       { skip: release.lacking },

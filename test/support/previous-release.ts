@@ -71,5 +71,8 @@ export const RELEASE_1_10_1 = new Release('1.10.1', '140c9c9afbd9054aa7067be640b
 /** The last release that writes bundles in format 1. */
 export const RELEASE_1_11 = new Release('1.11.0', 'abe33bfd25bb9276679d453a2ad2715ca22750eb');
 
+/** The unit of its member has no settings for the log. */
+export const RELEASE_1_12 = new Release('1.12.0', '2e544b3cc99e7b2b963102e657da0484e41b3065');
+
 /** The only release that has to run beside this one. */
 export const PREVIOUS = new Release('1.13.0', '0217463b6ae248085db550d86d5f3b39a2584316');

@@ -7,8 +7,6 @@ import { after, before, describe, test } from 'node:test';
 import { DONE, WOULD } from '../support/join-sandbox.ts';
 import { PREVIOUS } from '../support/previous-release.ts';
 import { SLOWNESS_IDS } from '../support/real-time.ts';
-import { waitFor } from '../support/wait.ts';
-import { WAIT_MS } from './machine.ts';
 import { listOf, Site } from './site.ts';
 
 const JOIN = 'ctdb_etcd_lock join fs1.bundle';
@@ -33,17 +31,6 @@ describe('a cluster that drifts', { skip: PREVIOUS.lacking }, () => {
     await site.untilHealthy();
     for (const node of site.nodes) await node.until(`${ALL_SERVE}; ctdb_etcd_lock check --brief`);
   };
-
-  /** The same, but for the member's unit, which is that of the previous release. */
-  async function untilOnlyOutdated() {
-    const isOld = ({ id, text }) => id === 'joined-outdated' && /^[^,]+\/ctdb-etcd\.service$/.test(text);
-    await site.untilHealthy();
-    for (const node of site.nodes)
-      await waitFor(`${node.name} has no other warning`, async () => (await complaints(node)).every(isOld), {
-        withinMs: WAIT_MS,
-        everyMs: 1_000,
-      });
-  }
 
   async function assertWarned(t, node, id, says) {
     const found = (await complaints(node)).filter((one) => one.id.startsWith('joined-'));
@@ -92,19 +79,20 @@ describe('a cluster that drifts', { skip: PREVIOUS.lacking }, () => {
   });
   after(() => site.destroyAll());
 
-  test('lacks only the new unit before any join of this release, also with a masked drop-in and a group on client.pem', async () => {
-    await untilOnlyOutdated();
+  test('is well before any join of this release, also with a masked drop-in and a group on client.pem', async (t) => {
+    await untilWell();
     await fs2.run(`mv ${DROP_INS}/handover.conf .; ln -s /dev/null ${DROP_INS}/handover.conf
       chgrp users ${KEYS}/client.pem; chmod 640 ${KEYS}/client.pem`);
-    await untilOnlyOutdated();
+    assert.deepEqual(await complaints(fs2), []);
+    t.diagnostic(await fs2.until('ctdb_etcd_lock check --brief'));
     await fs2.run(`mv handover.conf ${DROP_INS}`);
   });
 
-  test('keeps that group through a renewal by either release, and is well after that by this one', async () => {
+  test('stays well through a renewal by either release, which keeps that group', async () => {
     for (const from of ['./', '']) {
       await site.init(`${from}ctdb_etcd_lock init --name FILES --out files ${listOf(3).join(' ')}`);
       for (const node of site.nodes) await site.runOn(node, `${from}${JOIN}`);
-      await (from === '' ? untilWell() : untilOnlyOutdated());
+      await untilWell();
       assert.equal(await fs2.run(`stat -c '%a %G' ${KEYS}/client.pem`), '640 users\n');
     }
     assert.equal(await fs2.run(`find ${KEYS}/*.pem.~* -perm /077`), '');

@@ -18,8 +18,7 @@ export async function typeIn(machine, block, answers = []) {
   const { status, output } = await machine.try(
     `export HOME=/root\n{\n${block}} <<'TYPED'\n${answers.join('\n')}\nTYPED`,
   );
-  // In an upgrade or a downgrade, `join` warns of a public address as the source, and succeeds.
-  const ids = output.match(/(?<=\[)(?!join-peers|join-route)[a-z]+-[a-z\d-]+(?=\])/g);
+  const ids = output.match(/(?<=\[)[a-z]+-[a-z\d-]+(?=\])/g);
   const isOnlySlow = status === 1 && ids?.every((id) => SLOWNESS_IDS.includes(id));
   assert.ok(status === 0 || isOnlySlow, `${machine.name}: ${block}\n${output}`);
   return output;
