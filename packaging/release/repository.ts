@@ -86,9 +86,18 @@ function samples(isSigned: boolean): Readonly<Record<string, string>> {
     [`${NAME}.repo`]: `[${NAME}]\nname=CTDB cluster lock in etcd v3\nbaseurl=file://${PLACE}/yum\nenabled=1\n${checks}\n`,
     README: `${NAME} ${VERSION}, a repository for nodes without a network.
 
-Each node also needs its distribution's libatomic1 (RHEL, Fedora: libatomic).
+Each node first needs its distribution's libatomic1 (RHEL, Fedora: libatomic),
+which is not in this repository. On Debian and Ubuntu, its version has to be
+that of the node's gcc-N-base, which this prints:
 
-Unpack it on each node, or on a file system that all nodes see, as ${PLACE}:
+  dpkg-query -W 'gcc-*-base'
+
+Get it from a machine with a network, by "apt-get download libatomic1=VERSION".
+Install it on its own: one "dpkg -i" with it and ${NAME} fails.
+
+  dpkg -i libatomic1_*.deb
+
+Unpack the repository on each node, or on a file system that all nodes see, as ${PLACE}:
 
   mkdir -p ${PLACE} && tar -xf ${NAME}-${VERSION}-repo.tar -C ${PLACE} --strip-components=1
 
