@@ -151,6 +151,7 @@ export function stepsOf(paths) {
       'fence-ceph': { needs: ['binary', 'ctdb', 'ceph'] },
       gluster: { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
       'gluster-defaults': { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
+      'gluster-cut': { needs: ['binary', 'ctdb', 'gluster'], uses: ['ctdb', 'docs'] },
     },
   );
 
