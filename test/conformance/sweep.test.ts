@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
+import { CHANNELS } from '../support/mutex-parent.ts';
 import { assertWithin, RELEASE_MS, withoutSlowness } from '../support/real-time.ts';
 
 // About 5 ms each.
@@ -11,9 +12,9 @@ const BEFORE_ANSWER = 5;
 const AFTER_ANSWER = 30;
 
 // Each helper of the sweep finds what the one before has left, and those that live long enough for it hold the lock.
-test('a SIGTERM at every moment until well after the answer leaves nothing behind [real time]', async (t) => {
+async function sweep(t, channel) {
   await using cluster = await EtcdCluster.start();
-  await using bench = await LockBench.make(cluster);
+  await using bench = await LockBench.through(channel)(cluster);
   const seen = { beforeAnswer: 0, afterAnswer: 0, slowestExitMs: 0 };
   // One slow take would make the steps too long for those that follow.
   let fastestMs = Infinity;
@@ -43,4 +44,8 @@ test('a SIGTERM at every moment until well after the answer leaves nothing behin
   t.diagnostic(JSON.stringify(seen));
   // Otherwise the sweep missed the very thing it is about.
   assert.ok(seen.beforeAnswer >= BEFORE_ANSWER, JSON.stringify(seen));
-});
+}
+
+for (const channel of CHANNELS)
+  test(`with a ${channel}, a SIGTERM at every moment until well after the answer leaves nothing behind [real time]`, (t) =>
+    sweep(t, channel));

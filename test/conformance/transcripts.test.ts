@@ -4,15 +4,16 @@ import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
+import { CHANNELS } from '../support/mutex-parent.ts';
 import { isRunning } from '../support/processes.ts';
 import { Story } from '../support/story.ts';
 import { waitFor } from '../support/wait.ts';
 
-void describe('what CTDB sees of the helper', () => {
+function transcripts(makeBench) {
   const cluster = EtcdCluster.forSuite();
 
   test('lock-lock-unlock', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await makeBench(cluster);
     const story = new Story(bench);
     const first = await story.lock();
     await story.lock();
@@ -27,7 +28,7 @@ void describe('what CTDB sees of the helper', () => {
   });
 
   test('lock-unlock-lock-unlock', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await makeBench(cluster);
     const story = new Story(bench);
     for (let round = 0; round < 2; round += 1) {
       const attempt = await story.lock();
@@ -43,7 +44,7 @@ void describe('what CTDB sees of the helper', () => {
     ['unlock', 'unlock', 'UNLOCK'],
   ])
     test(`lock-cancel-${name}`, async () => {
-      await using bench = await LockBench.make(cluster);
+      await using bench = await makeBench(cluster);
       const story = new Story(bench);
       const attempt = await story.take();
       await attempt.unlock();
@@ -53,7 +54,7 @@ void describe('what CTDB sees of the helper', () => {
     });
 
   test('lock-wait-unlock: the lock outlives its lease', async () => {
-    await using bench = await LockBench.make(cluster, { lock_ttl: 9 });
+    await using bench = await makeBench(cluster, { lock_ttl: 9 });
     const story = new Story(bench);
     const attempt = await story.lock();
     const created = await bench.key();
@@ -64,7 +65,7 @@ void describe('what CTDB sees of the helper', () => {
   });
 
   test('lock-ppid-gone-lock-unlock: the lock is free after the parent’s SIGKILL', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await makeBench(cluster);
     const story = new Story(bench);
     const attempt = await story.lock();
     await bench.parent.kill();
@@ -76,7 +77,7 @@ void describe('what CTDB sees of the helper', () => {
   });
 
   test('lock-key-changed: somebody writes to the key', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await makeBench(cluster);
     const story = new Story(bench);
     const attempt = await story.lock();
     await cluster.etcdctl(['put', (await bench.key())?.key ?? '', '{}']);
@@ -86,7 +87,7 @@ void describe('what CTDB sees of the helper', () => {
   });
 
   test('after a lost lock the next helper gets it at once', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await makeBench(cluster);
     const story = new Story(bench);
     const attempt = await story.lock();
     await cluster.etcdctl(['del', '--prefix', bench.directory]);
@@ -96,7 +97,7 @@ void describe('what CTDB sees of the helper', () => {
   });
 
   test('twenty helpers back to back, each started while the one before still lets go [real time]', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await makeBench(cluster);
     const helpers = [];
     for (let round = 0; round < 20; round += 1) {
       const helper = await bench.run();
@@ -109,7 +110,7 @@ void describe('what CTDB sees of the helper', () => {
   });
 
   test('twenty contenders beside a holder all answer 1 and leave nothing', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await makeBench(cluster);
     const holder = await bench.hold();
     for (let round = 0; round < 20; round += 1) {
       await bench.contend();
@@ -120,11 +121,15 @@ void describe('what CTDB sees of the helper', () => {
   });
 
   test('five contenders at once: one holds, four are told so [real time]', async () => {
-    await using bench = await LockBench.make(cluster);
+    await using bench = await makeBench(cluster);
     const helpers = await Promise.all(Array.from({ length: 5 }, () => bench.run()));
     const answers = await Promise.all(helpers.map((helper) => helper.answer()));
     assert.deepEqual(answers.sort(), ['0', '1', '1', '1', '1']);
     for (const helper of helpers.filter(({ bytes }) => bytes === '1')) await helper.exited();
     assert.equal((await bench.leftovers()).length, 2);
   });
-});
+}
+
+for (const channel of CHANNELS)
+  void describe(`what CTDB sees of the helper, with a ${channel}`, () =>
+    transcripts(LockBench.through(channel)));

@@ -14,6 +14,8 @@ const DEFAULT_TTL_S = 9;
 export class HelperBase {
   /** `CTDB_BASE`. */
   base;
+  /** One of `CHANNELS`, for all helpers that it runs. */
+  channel = 'pipe';
   #wrap;
   #ttlS;
 
@@ -49,7 +51,7 @@ export class HelperBase {
 
   /** Forks and executes one helper as CTDB does. `env` adds to `environment`. */
   run({ environment = this.environment, env, ...options } = {}) {
-    return this.parent.run({ ...options, env: { ...environment, ...env } });
+    return this.parent.run({ channel: this.channel, ...options, env: { ...environment, ...env } });
   }
 
   /** Runs a helper until `isWanted`, again only where the machine had too much else to do for it. */

@@ -24,6 +24,11 @@ export class LockBench extends HelperBase {
     return bench;
   }
 
+  /** `make` for benches whose helpers answer through `channel`. */
+  static through(channel) {
+    return async (...args) => Object.assign(await LockBench.make(...args), { channel });
+  }
+
   /** The same on a cluster of its own: what tests need that run beside each other and look at all leases. */
   static async alone(settings = {}, wrap = [], options = {}) {
     const bench = await LockBench.make(await EtcdCluster.start(options), settings, wrap);

@@ -9,6 +9,9 @@ Commands:
   {"do": "signal", "id": ID, "signal": NUMBER}                         one kill(2); nothing once it is gone
   {"do": "killBetween", "id": ID}                                      SIGKILL to the process of "between"
 Options of "start":
+  "channel": "pipe" (default): stdout is a pipe, and stdin is /dev/null
+             "socket": both are one end of a socketpair, as after Samba's commit 0d864582b0d
+  "parentName": NAME  this process takes that name first, such as ctdbd
   "stderr": "pipe" (default), "full" (a pipe filled to the brim that nobody reads) or "closed"
   "autoTerm": false   do not send SIGTERM after a byte other than 0
   "closeAnswer": true close the read end of the answer as soon as the helper runs
@@ -19,7 +22,7 @@ Options of "start":
                       sees what becomes of the helper
 
 Events, `atMs` on the machine's monotonic clock:
-  {"event": "started", "id", "pid", "answerPipe": "pipe:[N]", "leaked": ["pipe:[N]", ...], "atMs"}
+  {"event": "started", "id", "pid", "answerPipe": "pipe:[N]" or "socket:[N]", "leaked": ["pipe:[N]", ...], "atMs"}
   {"event": "byte", "id", "byte": "0", "atMs", "waitedMs"}   every byte on the helper's stdout, not only the first;
                                                      waitedMs: for how long it had been kept waiting for a processor
   {"event": "eof", "id", "atMs"}                     end of file on the helper's stdout
@@ -82,7 +85,15 @@ class Helper:
         self.auto_term = command.get("autoTerm", True)
         self.dismissed = False
         self.exited = False
-        answer_read, answer_write = os.pipe()
+        if "parentName" in command:
+            with open("/proc/self/comm", "w") as file:
+                file.write(command["parentName"])
+        if command.get("channel") == "socket":
+            answer_read, answer_write = (end.detach() for end in socket.socketpair())
+            stdin = os.dup(answer_write)
+        else:
+            answer_read, answer_write = os.pipe()
+            stdin = os.open("/dev/null", os.O_RDONLY)
         # As in ctdbd: the log pipe's both ends, and more, have no close-on-exec and leak into the helper.
         self.stderr_read, stderr_write = os.pipe()
         sockets = [end.detach() for end in socket.socketpair()]
@@ -92,13 +103,12 @@ class Helper:
         mode = command.get("stderr", "pipe")
         if mode == "full":
             fill(stderr_write)
-        null = os.open("/dev/null", os.O_RDONLY)
 
         def run():
             try:
                 # Below a real-time parent, fork resets the nice value. A helper must not rank below its own test's etcd.
                 os.setpriority(os.PRIO_PROCESS, 0, NICE)
-                child(command, null, answer_write, stderr_write, mode)
+                child(command, stdin, answer_write, stderr_write, mode)
             except BaseException as error:  # the parent must never go on in two processes
                 os.write(2, f"mutex-parent: cannot run {command['argv']}: {error}\n".encode())
             os._exit(127)
@@ -119,7 +129,7 @@ class Helper:
             leaked=[os.readlink(f"/proc/self/fd/{fd}") for fd in leaked],
             atMs=forked_at,
         )
-        os.close(null)
+        os.close(stdin)
         os.close(answer_write)
         os.close(stderr_write)
         for fd in sockets:
@@ -228,8 +238,8 @@ def fork_between(run):
     return between, pid
 
 
-def child(command, null, answer_write, stderr_write, mode):
-    os.dup2(null, 0)
+def child(command, stdin, answer_write, stderr_write, mode):
+    os.dup2(stdin, 0)
     os.dup2(answer_write, 1)
     if mode == "closed":
         os.close(2)

@@ -36,6 +36,12 @@ export function ctdbEnvironment(ctdbBase) {
   };
 }
 
+/**
+ * The two forms in which CTDB gives a helper its stdin and stdout: the option `channel` of mutex-parent.py. To stay quick,
+ * `npm test` takes only the socket where a test has both. Its other tests use the pipe.
+ */
+export const CHANNELS = process.env['TEST_CHANNELS']?.split(' ') ?? ['pipe', 'socket'];
+
 // A quarter of the time in which an answer is promised; a take needs less than a tenth of it.
 const STARVED_MS = 1_000;
 
@@ -49,7 +55,7 @@ export function isStarved({ waitedMs }) {
 
 /** One run of the helper under a `MutexParent`. */
 export class Helper {
-  /** The pipe that is its stdout, as /proc shows it: `pipe:[N]`. */
+  /** Its stdout, as /proc shows it: `pipe:[N]` or `socket:[N]`. */
   answerPipe;
   /** Descriptors above 2 that leaked into it, as /proc shows them. The first is the other end of its stderr. */
   leaked;
