@@ -3,7 +3,10 @@ export const ANSWER = { held: '0', contended: '1', timeout: '2', error: '3' } as
 
 export type AnswerByte = (typeof ANSWER)[keyof typeof ANSWER];
 
-/** The helper's stdout. It carries one byte at most. End of file after a `0` tells CTDB that the lock is lost. */
+/**
+ * The helper's stdout: a pipe or a socket, of which the helper has no other descriptor. It carries one byte at most. End of
+ * file after a `0` tells CTDB that the lock is lost.
+ */
 export interface AnswerPipe {
   /**
    * Writes the byte synchronously. Returns false when a byte was written before, or when it cannot be written: the pipe

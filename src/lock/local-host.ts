@@ -20,8 +20,8 @@ export interface LocalHost {
   /** The pid of the present parent. */
   parentPid(): number;
   /**
-   * True only when it is certain that process `pid` can read this process's stdout. CTDB makes that pipe for one helper
-   * and keeps the read end to itself, so `pid` is then the process that waits for the answer.
+   * True when process `pid` can read this process's stdout; false in doubt. CTDB makes that pipe or socket for one helper
+   * and keeps the other end, so `pid` is then the process that waits for the answer.
    */
   readsAnswer(pid: number): boolean;
   /**

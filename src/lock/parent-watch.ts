@@ -15,7 +15,7 @@ export class ParentWatch {
 
   /**
    * True when the parent had died before this object was made, so that PID 1 is the parent now. When ctdbd is PID 1 of
-   * a container, it is the real parent. It then has the answer pipe open, which shows that. When such a ctdbd dies, the
+   * a container, it is the real parent. It then reads the answer, which shows that. When such a ctdbd dies, the
    * kernel kills every process of its namespace.
    */
   isOrphan(): boolean {

@@ -1,4 +1,22 @@
-import { closeSync, readdirSync, readlinkSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readdirSync, readlinkSync } from 'node:fs';
+
+const [STDIN, STDOUT] = [0, 1];
+
+/**
+ * Makes stdout the only descriptor of the answer, so that closing it ends the claim. Since Samba's commit 0d864582b0d, CTDB
+ * passes one socket as stdin and stdout, and reads end of file only when both are closed.
+ */
+export function detachStdin(): void {
+  const [input, output] = [fstatSync(STDIN), fstatSync(STDOUT)];
+  if (!output.isSocket() || input.dev !== output.dev || input.ino !== output.ino) return;
+  closeSync(STDIN);
+  try {
+    // This takes the free number. With both 0 and 1 free, libuv would abort at the start of a program.
+    openSync('/dev/null', 'r');
+  } catch {
+    // Ignored: without /dev/null no program can be started either.
+  }
+}
 
 /**
  * Closes every descriptor above 2 that was inherited. CTDB leaks two. One is the read end of this process's stderr: with

@@ -3,10 +3,10 @@
  * kernel, standard error, and the watchdog. It implements ports that `lock` and `base` declare. This file implements
  * `LocalHost`. Where /proc does not show what is needed, no process is called dead or ending.
  */
-import { lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, readlinkSync, writeSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { LocalHost, ProcessIdentity } from '../lock/local-host.ts';
-import { parseStat, type ProcessStat } from './process-table.ts';
+import { parseStat, type ProcessStat, readProcess } from './process-table.ts';
 import { BOOT_ID_FILE } from './procfs.ts';
 
 const isZombie = ({ state }: ProcessStat): boolean => state === 'Z' || state === 'X';
@@ -97,16 +97,22 @@ function namespaceOf(type: string): string | undefined {
   return /\d+/.exec(textOr('', () => readlinkSync(`/proc/self/ns/${type}`)))?.[0];
 }
 
-/** True when process `pid` has the read end of this process's stdout open. */
+/** True when process `pid` has the other end of this process's stdout open. */
 function readsStdout(pid: number): boolean {
   try {
-    const pipe = readlinkSync('/proc/self/fd/1');
+    const stdout = readlinkSync('/proc/self/fd/1');
+    if (stdout.startsWith('socket:')) {
+      // /proc does not show who has the other end of a socket. That it is open is not enough, because a child of a dead
+      // ctdbd can still have it. So the process has to be ctdbd too.
+      writeSync(1, ''); // sends nothing, and throws EPIPE when the other end is closed
+      return readProcess(pid)?.name === 'ctdbd';
+    }
     // The mode of the link shows whether a descriptor was opened for reading (proc(5)). A shell as PID 1 can have the
     // write end.
     return readdirSync(`/proc/${pid}/fd`).some((fd) => {
       const path = `/proc/${pid}/fd/${fd}`;
       const target = textOr('', () => readlinkSync(path));
-      return pipe.startsWith('pipe:') && target === pipe && (lstatSync(path).mode & 0o400) !== 0;
+      return stdout.startsWith('pipe:') && target === stdout && (lstatSync(path).mode & 0o400) !== 0;
     });
   } catch {
     return false;

@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 import { runOnTerminal } from '../support/admin-command.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
 import { LockBench } from '../support/lock-bench.ts';
-import { helperProgram } from '../support/mutex-parent.ts';
+import { CHANNELS, helperProgram } from '../support/mutex-parent.ts';
 import {
   childrenOf,
   removeTemporaryDirectory,
@@ -131,27 +131,29 @@ void describe('stdout and stderr', () => {
     await waitFor('it lets go', async () => (await bench.leftovers()).length === 0);
   });
 
-  test('a holder keeps no inherited descriptor above 2, and none of its children has its stdout', async () => {
-    await using bench = await LockBench.make(cluster);
-    const holder = await bench.hold();
-    await assertStreamsAreItsOwn(holder);
-    await bench.renewed();
-    await assertStreamsAreItsOwn(holder);
-  });
+  for (const channel of CHANNELS)
+    test(`with a ${channel}, a holder keeps no inherited descriptor above 2, and none of its children has its stdout`, async () => {
+      await using bench = await LockBench.through(channel)(cluster);
+      const holder = await bench.hold();
+      await assertStreamsAreItsOwn(holder);
+      await bench.renewed();
+      await assertStreamsAreItsOwn(holder);
+    });
 
-  test('testparm runs without the stdout and stderr of the helper, and without CTDB’s descriptors', async () => {
-    await using bench = await LockBench.make(cluster, { netbios_name: undefined });
-    const seen = join(bench.base, 'seen');
-    const record = `ls -l /proc/$$/fd >${seen} 2>&1; echo "doing parameter netbios name = ${bench.name}" >&2`;
-    const bin = await bench.script('testparm', `${record}; echo ${bench.name}`);
-    const holder = await bench.hold({ env: { PATH: `${bin}:${bench.environment.PATH}` } });
-    assert.equal((await bench.key())?.key.startsWith(bench.directory), true);
-    const listing = readFileSync(seen, 'utf8');
-    for (const pipe of [holder.answerPipe, ...holder.leaked])
-      assert.ok(!listing.includes(pipe), `testparm has ${pipe}:\n${listing}`);
-    await holder.release();
-    assert.equal(holder.stderr, '');
-  });
+  for (const channel of CHANNELS)
+    test(`with a ${channel}, testparm runs without the stdout and stderr of the helper, and without CTDB’s descriptors`, async () => {
+      await using bench = await LockBench.through(channel)(cluster, { netbios_name: undefined });
+      const seen = join(bench.base, 'seen');
+      const record = `ls -l /proc/$$/fd >${seen} 2>&1; echo "doing parameter netbios name = ${bench.name}" >&2`;
+      const bin = await bench.script('testparm', `${record}; echo ${bench.name}`);
+      const holder = await bench.hold({ env: { PATH: `${bin}:${bench.environment.PATH}` } });
+      assert.equal((await bench.key())?.key.startsWith(bench.directory), true);
+      const listing = readFileSync(seen, 'utf8');
+      for (const pipe of [holder.answerPipe, ...holder.leaked])
+        assert.ok(!listing.includes(pipe), `testparm has ${pipe}:\n${listing}`);
+      await holder.release();
+      assert.equal(holder.stderr, '');
+    });
 
   test('a full stderr that nobody reads does not hold up -vvv: answer, renewals and release go on', async () => {
     await using bench = await LockBench.make(cluster);
@@ -179,12 +181,13 @@ void describe('stdout and stderr', () => {
     assert.equal(holder.bytes, '0');
   });
 
-  test('when nobody reads the answer any more, the lock is let go', async () => {
-    await using bench = await LockBench.make(cluster);
-    const helper = await bench.run({ closeAnswer: true });
-    await helper.exited();
-    assert.deepEqual(await bench.leftovers(), []);
-  });
+  for (const channel of CHANNELS)
+    test(`with a ${channel}, when nobody reads the answer any more, the lock is let go`, async () => {
+      await using bench = await LockBench.through(channel)(cluster);
+      const helper = await bench.run({ closeAnswer: true });
+      await helper.exited();
+      assert.deepEqual(await bench.leftovers(), []);
+    });
 
   test('-vvv says whole lines under 1,000 bytes, also about a config value of 5,000', async () => {
     await using bench = await LockBench.make(cluster);
