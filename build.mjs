@@ -80,6 +80,8 @@ const OPTIONS = [
   '--use-openssl-ca',
   // With NODE_USE_SYSTEM_CA=1 in CTDB's environment the runtime would refuse the option above and end without an answer.
   '--no-use-system-ca',
+  // With NODE_USE_ENV_PROXY=1 the runtime would parse the proxy variables, and end without an answer at one that is no URL.
+  '--no-use-env-proxy',
   // The system's openssl.cnf is written for the system's OpenSSL. With an unset $ENV:: variable in it, or a FIPS provider
   // that the runtime's own OpenSSL does not have, the runtime would exit without an answer.
   '--openssl-config=/dev/null',

@@ -9,6 +9,7 @@ import { helperProgram } from '../support/mutex-parent.ts';
 import { inOwnMounts, inPidNamespace, mayChroot } from '../support/namespaces.ts';
 import { runChecked } from '../support/processes.ts';
 import { assertWithin, AT_ONCE_MS, RELEASE_MS } from '../support/real-time.ts';
+import { TcpProxy } from '../support/tcp-proxy.ts';
 
 const INSTALLED = '/usr/libexec/ctdb/ctdb_etcd_lock';
 
@@ -67,16 +68,10 @@ void describe('whatever CTDB’s environment is', () => {
       NODE_PENDING_DEPRECATION: '1',
       NODE_TLS_REJECT_UNAUTHORIZED: '0',
       NODE_CHANNEL_FD: '1',
-      NODE_USE_ENV_PROXY: '1',
       GRPC_VERBOSITY: 'DEBUG',
       GRPC_TRACE: 'all',
       GRPC_NODE_VERBOSITY: 'DEBUG',
       GRPC_NODE_TRACE: 'all',
-      http_proxy: 'http://127.0.0.1:1',
-      https_proxy: 'http://127.0.0.1:1',
-      grpc_proxy: 'http://127.0.0.1:1',
-      HTTP_PROXY: 'http://127.0.0.1:1',
-      ALL_PROXY: 'http://127.0.0.1:1',
       HOME: '/nonexistent',
       TMPDIR: '/nonexistent',
       UV_THREADPOOL_SIZE: '1024',
@@ -100,6 +95,17 @@ void describe('whatever CTDB’s environment is', () => {
     assert.deepEqual([holder.bytes, holder.stderr], ['0', '']);
     assert.deepEqual(await bench.leftovers(), []);
   });
+
+  for (const scheme of ['http://', 'socks4://', ''])
+    test(`NODE_USE_ENV_PROXY and a proxy with ${scheme || 'no scheme'} have no effect`, async () => {
+      await using proxy = await TcpProxy.start(cluster.hosts);
+      await using bench = await LockBench.make(cluster);
+      const names = ['http_proxy', 'https_proxy', 'grpc_proxy', 'HTTP_PROXY', 'HTTPS_PROXY', 'ALL_PROXY'];
+      const env = Object.fromEntries(names.map((name) => [name, scheme + proxy.endpoint]));
+      const holder = await bench.hold({ env: { ...env, NODE_USE_ENV_PROXY: '1' } });
+      assert.equal((await holder.release()).status, 0);
+      assert.deepEqual([holder.bytes, holder.stderr, proxy.accepted], ['0', '', 0]);
+    });
 
   for (const [what, text] of [
     ['an unset variable', 'name = $ENV::NOT_SET\n'],
