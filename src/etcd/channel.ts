@@ -108,8 +108,9 @@ export class Channel {
 
   /** What the failure of a call means. When one address of a name fails in TLS and the next refuses, the first counts. */
   explain(error: unknown): EtcdError {
-    const last = etcdErrorFrom(this.#name, error, this.#config);
     const { tlsFailure } = this.#credentials;
+    const speaksTls = this.#credentials._isSecure() && tlsFailure === undefined;
+    const last = etcdErrorFrom(this.#name, error, this.#config, speaksTls);
     if (last.id !== 'net-refused' || tlsFailure === undefined) return last;
     return etcdErrorFrom(this.#name, tlsFailure, this.#config);
   }

@@ -159,11 +159,16 @@ function entryFor(id: string, { tls, login }: Pick<Config, 'tls' | 'login'>): st
   return (login === undefined ? aboutCertificate[id] : undefined) ?? id;
 }
 
-/** What a failed call to `endpoint` means. */
+/**
+ * What a failed call to `endpoint` means.
+ * @param speaksTls TLS is in use and no handshake has failed, so `protocol` is not at fault. etcd hangs up after the
+ *   handshake when the client certificate is revoked
+ */
 export function etcdErrorFrom(
   endpoint: string,
   error: unknown,
   config: Pick<Config, 'tls' | 'login'>,
+  speaksTls = false,
 ): EtcdError {
   if (error instanceof EtcdError) return error;
   const whole = error instanceof Error ? error.message : String(error);
@@ -174,7 +179,8 @@ export function etcdErrorFrom(
     const said = message?.replace('$&', match[0]).replace('$1', match[1] ?? '') ?? text.replace(PREFIX, '');
     // The endpoint is printed in front of the message, so an address is not repeated. Node writes IPv6 without brackets.
     const brief = match[1] === endpoint.replace(/[[\]]/g, '') ? said.replace(` by ${match[1]}`, '') : said;
-    return new EtcdError(kind, endpoint, brief, remedy, entryFor(id, config));
+    const advice = speaksTls && remedy === PROTOCOL ? CHECK : remedy;
+    return new EtcdError(kind, endpoint, brief, advice, entryFor(id, config));
   }
   return new EtcdError('unknown', endpoint, text);
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { etcdErrorFrom, MEANINGS } from '../../../src/etcd/errors.ts';
+import { CHECK, etcdErrorFrom, MEANINGS } from '../../../src/etcd/errors.ts';
 
 const WITH_BOTH = { tls: { certFile: 'client.pem' }, login: { username: 'samba' } };
 
@@ -115,6 +115,14 @@ test('the identifier depends on the credentials in the configuration', () => {
     ['etcdserver: permission denied', WITH_BOTH.tls, 'auth-cn'],
   ])
     assert.equal(etcdErrorFrom('a:1', new Error(text), { tls }).id, id);
+});
+
+test('a member that hangs up or speaks no HTTP/2 leads to protocol, but to check if it speaks TLS', () => {
+  for (const text of ['Failed to connect', 'Protocol error']) {
+    const remedyOf = (speaksTls) => etcdErrorFrom('a:1', new Error(text), WITH_BOTH, speaksTls).remedy;
+    assert.match(remedyOf(false), /protocol/);
+    assert.equal(remedyOf(true), CHECK);
+  }
 });
 
 test('a refusal names the address only if the endpoint does not', () => {
