@@ -1,13 +1,15 @@
 // Compares the packed helper with Samba's Python helper under real CTDB: how long each takes, and what it costs at rest.
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, release } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { startEtcdWithV2 } from '../ctdb/support/bed.ts';
-import { CtdbCluster } from '../ctdb/support/cluster.ts';
+import { CtdbCluster, HELPER } from '../ctdb/support/cluster.ts';
 import { costAtRest } from '../ctdb/support/cost.ts';
 import { OUR_BINARY } from '../ctdb/support/node.ts';
+import { PREVIOUS } from '../support/previous-release.ts';
 import { runChecked } from '../support/processes.ts';
 import { waitFor } from '../support/wait.ts';
 
@@ -15,6 +17,7 @@ const HELP = `Usage: [CTDB_HELPER=FILE] npm run bench -- [OPTIONS]
   --rounds N      elections with each helper (9)
   --hold SECONDS  how long the clusters rest side by side (120)
   --publish       write docs/design/benchmarks.md
+  --previous      only the times, and beside the previous release instead
   CTDB_HELPER     another build of this helper
 `;
 const { values } = parseArgs({
@@ -22,6 +25,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '9' },
     hold: { type: 'string', default: '120' },
     publish: { type: 'boolean', default: false },
+    previous: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -38,6 +42,9 @@ const SETTLE_MS = 50_000;
 
 // The Python helper leaves a key behind after contention. Until that expires, after 9 s, no successor gets the lock.
 const GHOST_MS = 10_000;
+
+// The event scripts of the last recovery have ended by then.
+const BETWEEN_ELECTIONS_MS = 1_000;
 
 // CTDB logs how long a helper took if that exceeds RecLockLatencyMs. It would wait 10 s between two recoveries.
 const TIMED = { RecLockLatencyMs: 1, RerecoveryTimeout: 0 };
@@ -78,6 +85,11 @@ async function timeElection(cluster) {
 
 const medianOf = (numbers) => numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)];
 
+const mediansOf = (times) => ({
+  acquireMs: medianOf(times.map(({ acquireMs }) => acquireMs)),
+  contendMs: medianOf(times.map(({ contendMs }) => contendMs)),
+});
+
 /** In turns, so that a change of the machine's load hits all alike. */
 async function timeElections(clusters) {
   const elections = clusters.map(() => []);
@@ -85,10 +97,23 @@ async function timeElections(clusters) {
     await delay(GHOST_MS);
     for (const [index, cluster] of clusters.entries()) elections[index].push(await timeElection(cluster));
   }
-  return elections.map((times) => ({
-    acquireMs: medianOf(times.map(({ acquireMs }) => acquireMs)),
-    contendMs: medianOf(times.map(({ contendMs }) => contendMs)),
-  }));
+  return elections.map(mediansOf);
+}
+
+/** This release and the previous one take turns on one node, where the program is a mount point. */
+async function timeReleases(etcd) {
+  const programs = [OUR_BINARY, await PREVIOUS.build()];
+  const settings = { netbios_name: 'FILES' };
+  await using cluster = await CtdbCluster.start({ nodes: 1, tunables: TIMED, etcd, settings });
+  for (const [index, program] of programs.entries()) copyFileSync(program, join(cluster.shared, `${index}`));
+  const elections = programs.map(() => []);
+  for (let round = 0; round < rounds; round += 1)
+    for (const index of programs.keys()) {
+      assert.equal((await cluster.node(0).run('mount', ['--bind', `/shared/${index}`, HELPER])).status, 0);
+      await delay(BETWEEN_ELECTIONS_MS);
+      elections[index].push(await timeElection(cluster));
+    }
+  return elections.map(mediansOf);
 }
 
 async function measureRest(clusters) {
@@ -132,6 +157,15 @@ const loadBefore = loadavg()[0];
 const versionIn = (text) => /\d+\.\d+\.\d+/.exec(text)[0];
 const version = versionIn(await runChecked(OUR_BINARY, ['--version']));
 await using etcd = await startEtcdWithV2();
+if (values.previous) {
+  const [ours, previous] = await timeReleases(etcd);
+  for (const [name, , msOf] of ROWS.slice(0, 2)) {
+    const times = `${msOf(ours).toFixed()} ms, with ${PREVIOUS.version} ${msOf(previous).toFixed()} ms`;
+    console.log(`${name}: ${times}: ${(msOf(ours) / msOf(previous)).toFixed(2)}×`);
+  }
+  await etcd.stop();
+  process.exit();
+}
 let ctdbVersion;
 const times = await withClusters(etcd, { nodes: 1, tunables: TIMED }, async (clusters) => {
   ctdbVersion = versionIn(await clusters[0].node(0).ctdb('version'));
