@@ -140,11 +140,12 @@ export const COMMANDS = {
   },
   release: {
     summary: 'take the lock away from its holder',
-    description: `Shows the holder of the lock, asks for confirmation, and deletes the key of this holder. Deletes nothing
-      if the holder has changed in the meantime. The holder notices within milliseconds, or with its next renewal when
-      its etcd member hangs, and CTDB elects a new leader. CTDB's log on the holder's node names the user and the host
-      that ran the command. A holder that cannot reach etcd overlaps with the new one
-      for up to 7.5 s (with lock_ttl = 9), which is a split brain: wait until its lease has expired instead.`,
+    description: `Shows the holder of the lock, asks for confirmation, and deletes the key of this holder once it has renewed
+      its lease, usually within 2 s. If it does not renew, the command waits until the lease has expired, also with --force.
+      It does not wait for a dead process of this host, or for another program, and deletes nothing if the holder has changed.
+      The holder notices within milliseconds, and CTDB elects a new leader. CTDB's log on the holder's node names the user and the host
+      that ran the command. Only a holder that stalls or loses its etcd member just after that renewal can overlap with the new one,
+      for up to 7.5 s (with lock_ttl = 9).`,
     failure: 'Cannot release the lock',
     options: {
       ...LOCK_OPTIONS,
@@ -153,7 +154,7 @@ export const COMMANDS = {
         help: 'act only if the holder is a process of this host that is certainly dead, and do not ask; the systemd drop-in runs this',
       },
     },
-    exitStatus: '0 the key was deleted, 1 nothing was changed, 2 the state is unknown',
+    exitStatus: '0 the holder has lost the lock, 1 nothing was changed, 2 the state is unknown',
     examples: ['release', 'release --force', 'release --dead'],
   },
   init: {

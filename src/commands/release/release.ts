@@ -5,7 +5,7 @@ import { type Args, choiceOf } from '../../cli/table.ts';
 import type { KeyValue } from '../../cluster/member.ts';
 import type { KnownNode } from '../../ctdb/tool/nodes.ts';
 import { catchEtcdError } from '../../inspect/call.ts';
-import { type Contender, leaseText, viewLock } from '../../inspect/lock-view.ts';
+import { type Contender, isRenewalOverdue, leaseText, viewLock } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, findLock, type Lock } from '../../inspect/lock.ts';
 import { requireOneCluster } from '../../inspect/one-cluster.ts';
 import { withReleasedBy } from '../../lock/holder-record.ts';
@@ -13,6 +13,7 @@ import { confirm } from '../confirm.ts';
 import { describeContender } from '../contender.ts';
 import { type CommandContext, type CommandStatus, warnOn } from '../context.ts';
 import { readKnownNodes } from '../node-name.ts';
+import { isAmong, isDead, waitToDelete } from './holder-wait.ts';
 
 /** Takes the lock away from its holder. */
 export async function run({ options }: Args<'release'>, context: CommandContext): Promise<CommandStatus> {
@@ -39,6 +40,8 @@ export async function run({ options }: Args<'release'>, context: CommandContext)
     const question = 'Take the lock away from this holder? CTDB then holds an election';
     const isForced = options.force || options.dead;
     if (!(await confirm({ question, refusal: 'Nothing released', isForced }, context))) return 1;
+    if ((await waitToDelete(holder, lock, context)) === 'gone')
+      return await reportChange(holder, known, lock, context);
     const key = await recordUser(holder, lock, context);
     const { succeeded, header } = await members.call(
       (member, call) => member.deleteExactly(key, call),
@@ -57,18 +60,13 @@ export async function run({ options }: Args<'release'>, context: CommandContext)
   }
 }
 
-/** The rule by which a contender reclaims a lock (lock/contention.ts). A holder that stalls is not dead. */
-function isDead({ record, isNamedByLease }: Contender, { host }: CommandContext): boolean {
-  return isNamedByLease && record?.host === host.hostName && host.isDead(record.process);
-}
-
 function holderText(holder: Contender, directory: string, known: readonly KnownNode[], out: Output): string {
   return formatFields(out, [
     ['Lock', directory.slice(0, -1)],
     ['Holder', describeContender(holder, known)],
     ...(holder.record === null ? [] : [['Since', printable(holder.record.since)] as const]),
     ['Key', printable(holder.key)],
-    ['Lease', leaseText(holder) || 'none'],
+    ['Lease', `${leaseText(holder) || 'none'}${isRenewalOverdue(holder) ? ', overdue' : ''}`],
     ['Revision', holder.createRevision.toString()],
   ]);
 }
@@ -110,16 +108,15 @@ async function reportChange(
   const [now] = contenders;
   const state =
     now === undefined ? 'nobody holds it now' : `it is held by ${describeContender(now, known)} now`;
-  if (
-    contenders.some(({ key, createRevision }) => key === shown.key && createRevision === shown.createRevision)
-  ) {
+  if (isAmong(shown, contenders)) {
     say(
       err,
       `${paint(err, 'yellow', 'Nothing released')}: its key was written again in the meantime; ${state}`,
     );
     return 1;
   }
-  // Perhaps by this command: a slow member has deleted it, and another one, called after that, finds nothing.
+  // Its lease has expired, or somebody has deleted it. That can be this command: a slow member has deleted it, and another
+  // one, called after that, finds nothing.
   say(out, `${paint(out, 'green', 'Gone')}: this holder does not have the lock any more; ${state}`);
   return 0;
 }
