@@ -1,6 +1,7 @@
 /** What the members say to this node's client certificate, whether a port is open, and whose an address is. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import type { Diagnostic } from '../../base/diagnostic.ts';
 import { errorText, systemReason } from '../../base/errors.ts';
 import { readOwnAddresses } from '../../base/interfaces.ts';
 import {
@@ -66,14 +67,46 @@ export async function listMembers(
 }
 
 /** `closed` means that the machine is up, and nothing listens. */
-export function probePort(address: string, port: number): Promise<'open' | 'closed' | 'silent'> {
+export function probePort(
+  address: string,
+  port: number,
+  timeoutMs = PROBE_TIMEOUT_MS,
+): Promise<'open' | 'closed' | 'silent'> {
   const socket = connect(port, address);
-  return once(socket, 'connect', { signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) })
+  return once(socket, 'connect', { signal: AbortSignal.timeout(timeoutMs) })
     .then(
       () => 'open' as const,
       (error: unknown) => (systemReason(error).code === 'ECONNREFUSED' ? 'closed' : 'silent'),
     )
     .finally(() => socket.destroy());
+}
+
+// A kernel accepts a connection within one round trip. A machine that is off delays the command by this much.
+const ACCEPT_MS = 500;
+
+/**
+ * Sets apart the peers whose port is open, and that do not answer there. A member answers its peers even without a quorum,
+ * but the kernel accepts connections for a stalled one too.
+ */
+export async function separateStalled(
+  failures: readonly Failure[],
+): Promise<{ readonly stalls: Omit<Diagnostic, 'id'>[]; readonly unreached: Failure[] }> {
+  const areStalled = await Promise.all(
+    failures.map(async ({ url, kind }) => {
+      const { hostname, port } = new URL(url);
+      const address = hostname.replace(/^\[|\]$/g, '');
+      return kind === 'silent' && (await probePort(address, Number(port), ACCEPT_MS)) === 'open';
+    }),
+  );
+  return {
+    stalls: failures
+      .filter((_, index) => areStalled[index])
+      .map(({ url }) => ({
+        message: `the member at ${new URL(url).host} accepts connections and does not answer: it is stalled or overloaded`,
+        remedy: 'run check on that machine, and restart no other member until that one answers',
+      })),
+    unreached: failures.filter((_, index) => !areStalled[index]),
+  };
 }
 
 /** Whose an address is. Only the interfaces that are up count. */
