@@ -24,7 +24,7 @@ export function healthyFacts() {
       token: { ttlMs: undefined },
       authenticationMs: 70,
       roundTripMs: 1,
-      version: '3.6.14',
+      version: '3.6.18',
       header,
       alarms: [],
       status: { header, leaderId: '1', dbSizeBytes: 2 ** 20, dbQuotaBytes: 2 ** 31, isLearner: false },

@@ -38,6 +38,17 @@ const OPTIONAL: Bugs = {
     '3.5.8-3.5.32 3.6.0-3.6.13',
 };
 
+/**
+ * These let one user of etcd delete the keys of another. Without authentication, every client may do that anyway. The
+ * changelog of 3.4 has neither, but 3.4.45 has the code that was fixed in 3.5.
+ */
+const WITH_AUTHENTICATION: Bugs = {
+  'a bug: with authentication, permissions are not checked during the alarm NOSPACE or CORRUPT':
+    '3.4.0- 3.5.0-3.5.36',
+  'a bug: with authentication, the permission for one key can be used for all keys after it':
+    '3.4.0- 3.5.0-3.5.37 3.6.0-3.6.18 3.7.0-3.7.5',
+};
+
 /** The lines whose bugs are listed above. */
 const KNOWN_LINES = ['3.4', '3.5', '3.6', '3.7'];
 
@@ -69,8 +80,11 @@ export interface KnownBug {
   readonly fixedIn: string;
 }
 
-/** The known bugs of a version such as `3.4.23`. */
-export function bugsOf(version: string): KnownBug[] {
+/**
+ * The known bugs of a version such as `3.4.23`.
+ * @param hasAuthentication etcd is known to have it on
+ */
+export function bugsOf(version: string, hasAuthentication = false): KnownBug[] {
   const inTable = (bugs: Bugs, affectsLock: KnownBug['affectsLock']): KnownBug[] =>
     Object.entries(bugs).flatMap(([what, releases]) => {
       const range = releases.split(' ').find((one) => one.startsWith(`${lineOf(version)}.`));
@@ -79,5 +93,10 @@ export function bugsOf(version: string): KnownBug[] {
       const isFixed = fixedIn !== '' && isAtLeast(version, fixedIn);
       return isAtLeast(version, since) && !isFixed ? [{ what, affectsLock, fixedIn }] : [];
     });
-  return [...inTable(ENDANGERING, 'yes'), ...inTable(OPTIONAL, 'withOption'), ...inTable(HARMLESS, 'no')];
+  return [
+    ...inTable(ENDANGERING, 'yes'),
+    ...inTable(WITH_AUTHENTICATION, hasAuthentication ? 'yes' : 'withOption'),
+    ...inTable(OPTIONAL, 'withOption'),
+    ...inTable(HARMLESS, 'no'),
+  ];
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { checkVersions } from '../../../src/commands/check/checks/versions.ts';
 import { bugsOf, isAtLeast, isKnownLine, lastOfEndedLine } from '../../../src/commands/check/etcd-bugs.ts';
 
 test('a bug is known from its first release to its fix, in each line by itself', () => {
@@ -25,6 +26,17 @@ test('a bug is known from its first release to its fix, in each line by itself',
     ['3.5.32', 'revoked client', false],
     ['3.6.13', 'revoked client', false],
     ['3.7.0', 'revoked client', false],
+    ['3.4.45', 'during the alarm', true], // no release has the fix
+    ['3.5.35', 'during the alarm', true],
+    ['3.5.36', 'during the alarm', false],
+    ['3.6.0', 'during the alarm', false],
+    ['3.4.45', 'all keys after it', true], // no release has the fix
+    ['3.5.36', 'all keys after it', true],
+    ['3.5.37', 'all keys after it', false],
+    ['3.6.17', 'all keys after it', true],
+    ['3.6.18', 'all keys after it', false],
+    ['3.7.4', 'all keys after it', true],
+    ['3.7.5', 'all keys after it', false],
   ]) {
     const found = bugsOf(version).filter(({ what }) => what.includes(bug));
     assert.equal(found.length, Number(isThere), `${version} ${bug}`);
@@ -33,6 +45,26 @@ test('a bug is known from its first release to its fix, in each line by itself',
   }
   assert.equal(bugsOf('3.4.23')[0]?.fixedIn, '3.4.31');
   assert.deepEqual([bugsOf('3.3.25'), bugsOf('nonsense')], [[], []]);
+});
+
+test('a bypass of permissions is a warning only with authentication, which a site from join does not have', () => {
+  const remedies = (probe) =>
+    [...checkVersions({ probes: [probe] })]
+      .filter(({ id }) => id === 'version-bug')
+      .map(({ remedy }) => remedy);
+  for (const [version, upgrade] of [
+    ['3.4.45', /next branch/],
+    ['3.5.30', /3\.5\.37/],
+    ['3.5.36', /3\.5\.37/],
+    ['3.6.17', /3\.6\.18/],
+    ['3.7.4', /3\.7\.5/],
+  ]) {
+    assert.deepEqual(remedies({ version, status: {} }), [], version);
+    assert.match(remedies({ version, status: {}, token: {} }).join(), upgrade);
+    assert.match(remedies({ version, status: undefined }).join(), upgrade);
+  }
+  for (const version of ['3.5.37', '3.6.18', '3.7.5'])
+    assert.deepEqual(remedies({ version, status: {}, token: {} }), [], version);
 });
 
 test('of a line before 3.4 or after 3.7 nothing is claimed, and 3.4 has ended', () => {

@@ -54,7 +54,8 @@ const plugin = (facts, isComplete = true) =>
 
 test("Debian 12's etcd takes one line, has its details under -v, and can be accepted", () => {
   const facts = healthyFacts();
-  for (const probe of facts.probes) probe.version = '3.4.23';
+  for (const probe of facts.probes) Object.assign(probe, { version: '3.4.23', token: undefined });
+  facts.config.login = undefined;
   const lines = (isVerbose) => reportText(runChecks(facts), isVerbose, {}).match(/^\w+ +version .*/gm);
   assert.match(lines(false).join('\n'), /^warning .* 3\.4\.42 .*\[version-bug]$/);
   assert.match(lines(true).join('\n'), /^note .*#15247/m);
