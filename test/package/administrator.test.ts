@@ -24,9 +24,11 @@ const BUSY = ['connect-slow', 'renewal-slow', 'login-slow', 'net-silent', 'membe
 /** The problems and warnings of `check`, also that of a slow machine when it is the `expected` one. */
 async function check(expected, on = node) {
   const { output } = await site.onNode(on, 'ctdb_etcd_lock check --json');
+  // With authentication, the quick start allows `version-bug` for each etcd before 3.5.37.
   return JSON.parse(output).results.filter(
     ({ verdict, id }) =>
-      (verdict === 'problem' || verdict === 'warning') && (id === expected || !BUSY.includes(id)),
+      (verdict === 'problem' || verdict === 'warning') &&
+      (id === expected || ![...BUSY, 'version-bug'].includes(id)),
   );
 }
 

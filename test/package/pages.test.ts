@@ -284,7 +284,12 @@ void describe('the pages about etcd and migration', () => {
     await site.admin(`echo secret > root-password; ${enableAuthentication()}; touch auth-is-on`);
     // A holder without the password would be gone after lock_ttl.
     await delay(10_000);
-    await assertChecked([]);
+    // With authentication, each etcd before 3.5.37 has bugs that count.
+    for (const node of nodes)
+      assert.deepEqual(
+        (await checked(node)).filter((id) => id !== 'version-bug'),
+        [],
+      );
     assert.equal(await assertHeldByLeader(), second);
   });
 
