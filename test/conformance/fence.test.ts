@@ -136,6 +136,40 @@ void describe('the fence', { concurrency: 4 }, () => {
       if (isBlocked) assert.ok(ctdbd.state.bans >= 2, 'the ban was not renewed meanwhile');
     });
 
+  test('kills a session of libgfapi after its grace although the cause lasts, and spares one of libcephfs', async () => {
+    await using ctdbd = await startNode();
+    const file = `${ctdbd.base.base}/storage`;
+    const ceph = await ctdbd.startCachingSession('/dev/null', true, 'libcephfs');
+    const gluster = await ctdbd.startCachingSession(file, true, 'libgfapi');
+    ctdbd.set(NODE_2_IS_LOST);
+    await ctdbd.until('the session is killed', () => !isRunning(gluster));
+    await ctdbd.rounds(2);
+    assert.deepEqual([await readFile(file, 'utf8'), isRunning(ceph)], ['acknowledged', true]);
+  });
+
+  // In each case, nothing else would ever kill it.
+  for (const [name, isSuspended, victimsOf] of [
+    ['ctdbd during its grace', false, (ctdbd) => [ctdbd.process.pid]],
+    ['the fence during its grace', false, (_, fence) => [fence.pid]],
+    ['the fence and its shell during the suspension', true, (_, fence) => [fence.parentPid, fence.pid]],
+  ])
+    test(`kills a session of libgfapi also after a kill of ${name}`, async () => {
+      await using ctdbd = await FakeCtdbd.start({ hosts: `127.0.0.1:${await freePort()}` });
+      // An address that stays keeps smbd suspended.
+      if (isSuspended) ctdbd.set({ publicV4: [127, 0, 0, 1] });
+      const file = `${ctdbd.base.base}/storage`;
+      const session = await ctdbd.startCachingSession(file, true, 'libgfapi');
+      ctdbd.run();
+      const fence = await ctdbd.fence();
+      ctdbd.set(isSuspended ? { flags: [STOPPED, 0, 0], generation: 1 } : NODE_2_IS_LOST);
+      await ctdbd.until('the stop has come so far', () =>
+        isSuspended ? ctdbd.lines('fence-inactive').length > 0 : fs.existsSync(file),
+      );
+      for (const pid of victimsOf(ctdbd, fence)) process.kill(pid, 'SIGKILL');
+      await ctdbd.until('the session is killed', () => !isRunning(session));
+      assert.equal(await readFile(file, 'utf8'), 'acknowledged');
+    });
+
   test('yields to a node of higher rank that is back after a reset', async () => {
     await using ctdbd = await startNode();
     const smbd = await ctdbd.startSmbd();

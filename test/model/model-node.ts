@@ -118,8 +118,7 @@ export class ModelNode {
     [this.#fence, this.#reading, this.#local] = [undefined, undefined, []];
     this.#stepAtMs = world.nowMs + delayMs;
     this.#wasRecovered = true;
-    this.sessions.isListenerKnown = false;
-    if (this.sessions.isSuspended) this.sessions.resume();
+    this.sessions.loseFence();
   }
 
   #makeFence() {

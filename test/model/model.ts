@@ -28,7 +28,8 @@ export class Model {
   longBanned = new Set();
 
   hasAddresses = true;
-  cachesWrites = false;
+  /** The library in which the sessions cache writes. The storage is on the same network as etcd. */
+  cache;
   /** A session has locked a record when it is suspended. */
   locksRecords = false;
   /** smbd's listener is not suspended: it is PID 1 of a container, or a shell's job. */
@@ -209,7 +210,7 @@ export class Model {
     if (isGrantedTwice && !other.isPaused && nowMs > this.excusedUntilMs)
       this.fail(`node ${one.pnn} has stopped counting node ${other.pnn}, and both serve files`);
     // A stopped node is also banned without a cause, to protect cached writes. Its addresses are then CTDB's business.
-    const isFenced = other.ban !== undefined && !(other.isStopped && this.cachesWrites);
+    const isFenced = other.ban !== undefined && !(other.isStopped && this.cache !== undefined);
     // Addresses move only after a recovery without their node.
     if (
       isGivenUp &&

@@ -6,6 +6,7 @@ const [rule, situation, facts, observer, link] = ['rule', 'situation', 'facts', 
 const [loop, timing, lockWatch, leaderCare] = ['loop', 'timing', 'lock-watch', 'leader-care'].map(inFile);
 const [resets, stepDown, leadership] = ['resets', 'step-down', 'leadership'].map(inFile);
 const [phases, ban, releaseTime] = ['stop/phases', 'stop/ban', 'stop/release-time'].map(inFile);
+const grace = inFile('stop/grace');
 const inSource = (path, ...rest) => ({ ...rule(...rest), file: `src/${path}.ts` });
 const tcp = (...rest) => inSource('ctdb/tcp-settings', ...rest);
 
@@ -146,6 +147,11 @@ export const MUTATIONS = [
   leaderCare('the holder of a hung ctdbd is not ended', '&& !this.#hasReleased', '&& false'),
   timing('the holder of a hung ctdbd is ended late', 'RELEASE_AHEAD_MS = 1_500', 'RELEASE_AHEAD_MS = -1_000'),
   phases('a session that caches writes is killed', 'nowMs >= phase.killAtMs', 'true'),
+  grace('a session of libgfapi is spared for as long as one of Ceph', "cache !== 'libgfapi'", 'true'),
+  grace('each SIGTERM begins the grace anew', ' || this.#counts.has(session.pid)', ''),
+  grace('a suspension counts as grace', "state === 'running'", "state !== 'gone'"),
+  grace('a pause counts as grace', 'LONGEST_GAP_MS = 1_000', 'LONGEST_GAP_MS = Infinity'),
+  timing('the grace is too short to write back', 'GRACE_MS = 3_000', 'GRACE_MS = 1_000'),
   phases('a ban ends while a session drains', "hasCache = phase.name === 'draining' ||", 'hasCache ='),
   rule('a stop or a ban by others is no cause', 's.isNewlyInactive', 'false'),
   observer('a stop is noticed only with the next reading', 'hasChanged || isWanted', 'isWanted'),

@@ -21,7 +21,7 @@ function modelOf(seed, isTracing, given = {}) {
   const site = {
     hasAddresses: random.chance(0.7),
     releaseMs: random.pick([0, 750, 1_500, 12_000]),
-    cachesWrites: random.chance(0.2),
+    cache: random.chance(0.3) ? random.pick(['libcephfs', 'libgfapi']) : undefined,
     ignoresCalls: random.chance(0.25),
     locksRecords: random.chance(0.2),
     listenerRunsOn: random.chance(0.1),
@@ -440,6 +440,37 @@ const DEPARTURES = {
     model.run(model.random.between(0, 3_000));
     for (const { recoverd } of othersOf(model, node)) recoverd.mayLead = false;
     return allOf(model);
+  },
+  'a write waits in a cut, which ends at any time, and the fence may be started again': {
+    site: () => ({ cache: 'libgfapi' }),
+    play: (model) => {
+      const node = model.random.pick(othersOf(model, leaderOf(model)));
+      node.reachesEtcd = false;
+      isolate(model, node);
+      model.run(2 * model.deadMs, () => node.sessions.areDraining);
+      model.run(model.random.between(0, 3_000));
+      if (model.random.chance(0.5)) node.startFence(750);
+      model.run(model.random.between(0, 20_000));
+      model.heal();
+      return [node.pnn];
+    },
+  },
+  'a stopped node is paused, or its sessions are suspended again, while they write back': {
+    site: () => ({ cache: 'libgfapi', hasAddresses: true, releaseMs: 12_000 }),
+    play: (model) => {
+      const node = model.random.pick(othersOf(model, leaderOf(model)));
+      const isPaused = model.random.chance(0.5);
+      // The cut becomes a cause at about the end of the stop's suspension.
+      if (!isPaused) {
+        node.reachesEtcd = false;
+        isolate(model, node);
+        model.run(Math.max(0, limitsOf(model.deadMs).patienceMs - model.random.between(4_000, 5_500)));
+      }
+      node.setStopped(true);
+      model.run(10_000, () => node.sessions.areDraining);
+      if (isPaused) pause(model, node, model.random.between(0, 4_000));
+      return [node.pnn];
+    },
   },
   'a retired node is switched on, and the lead moves': (model) => {
     if (model.size < 3) return [];
