@@ -14,6 +14,7 @@ import { formatHolder } from '../../src/lock/holder-record.ts';
 import { checkControlContract, connectTo, PUBLIC_ADDRESSES } from '../support/control-contract.ts';
 import { FakeCtdbd } from '../support/fake-ctdbd.ts';
 import { EtcdCluster } from '../support/etcd-cluster.ts';
+import { HelperBase } from '../support/helper-base.ts';
 import { inOwnNetwork, lacks } from '../support/namespaces.ts';
 import { freePort } from '../support/ports.ts';
 import { childrenOf, isRunning, processState, run, runChecked } from '../support/processes.ts';
@@ -215,20 +216,34 @@ void describe('the fence', { concurrency: 4 }, () => {
     },
   );
 
-  test('tickles the clients in each round although one has no route, and says so once', async () => {
-    const programs = `
-      ss() { echo 'ESTAB 0 0 10.99.0.7:445 10.99.1.1:50000'; }; ip() { :; }; sleep() { :; }
-      ctdb() { cat; echo 'Failed to send 1 tickles' >&2; return 1; }`;
-    let result;
-    const failure = await tickleClients(PUBLIC_ADDRESSES, async (shell, [option, script, ...rest]) => {
-      result = await run(shell, [option, programs + script, ...rest]);
-      return { ...result, kind: 'exited', code: result.status };
+  // The stand-in for `ss -E` prints its lines, and then `ends`. The pause before its kill is the only real one.
+  for (const [name, { ends = 'exec tail -f /dev/null', ctdb = 'cat' }, failure] of [
+    ['whose connections it has seen, or seen destroyed', {}, undefined],
+    ['although one has no route, and says so', { ctdb: "cat; echo 'no route' >&2; return 1" }, /no route/],
+    ['although ss -E fails, and says so', { ends: "echo 'overrun' >&2; return 1" }, /overrun/],
+  ])
+    test(`tickles the clients in each round ${name}`, async () => {
+      await using base = await HelperBase.make({});
+      const programs = `
+        ss() { echo 'ESTAB 0 0 10.99.0.7:445 10.99.1.1:50000'; }; ip() { :; }; ctdb() { ${ctdb}; }
+        stdbuf() {
+          printf 'UNCONN 0 0 [fd00:99::7]:445 %s\\n' '[fd00:99::1]:50001' '[fd00:99::1]:*'
+          touch ${base.base}/listed; ${ends}
+        }
+        sleep() { [ "$1" != 2 ] || { until [ -e ${base.base}/listed ]; do :; done; command sleep 2; }; }`;
+      let result;
+      const said = await tickleClients(PUBLIC_ADDRESSES, async (shell, [option, script, ...rest]) => {
+        result = await run(shell, [option, programs + script, ...rest]);
+        return { ...result, kind: 'exited', code: result.status };
+      });
+      const tickles = ['10.99.1.1:50000 10.99.0.7:445', 'fd00:99::1:50001 fd00:99::7:445'];
+      assert.deepEqual(
+        result.stdout.trim().split('\n').sort(),
+        tickles.flatMap((one) => Array(15).fill(one)),
+      );
+      if (failure === undefined) assert.equal(said, undefined);
+      else assert.match(said, failure);
     });
-    assert.deepEqual(
-      [result.stdout, failure],
-      ['10.99.1.1:50000 10.99.0.7:445\n'.repeat(15), 'Failed to send 1 tickles'],
-    );
-  });
 
   // Any other group would have this process in it.
   for (const [name, options, expected] of [

@@ -11,9 +11,15 @@ import { Clients } from './support/clients.ts';
 import { BANNED, INACTIVE, LONG_BAN, RECOVERED } from './support/log.ts';
 import { followerIsCutOff, stopped, tell } from './support/scripts.ts';
 import { stage, WITHOUT_SMBD } from './support/stage.ts';
-import { seconds } from './support/trial.ts';
+import { seconds, Trial } from './support/trial.ts';
 
 const NO_RELEASEIP = /\[fence-no-releaseip\]$/;
+
+const RELEASES = [
+  ['4.13', 'bullseye'],
+  ['4.17', 'bookworm'],
+  ['4.22', 'trixie'],
+];
 
 const CLIENTS_PER_ADDRESS = 20;
 
@@ -51,11 +57,7 @@ async function addAddress(node, address) {
   await waitFor('the node has the new address', hasIt, { withinMs: 60_000, everyMs: 250 });
 }
 
-for (const [version, release] of [
-  ['4.13', 'bullseye'],
-  ['4.17', 'bookworm'],
-  ['4.22', 'trixie'],
-])
+for (const [version, release] of RELEASES)
   stage(`on CTDB ${version} with two addresses a node`, { release, addressesPerNode: 2 }, (scene) => {
     scene('a node that is cut off runs releaseip for both', async (trial, play) => {
       const { other, judge } = trial;
@@ -184,6 +186,43 @@ stage('a client that has just connected', { addressesPerNode: 2 }, (scene) => {
       assert.deepEqual([status, judge.lines(/\[fence-no-tickle\]$/)], [0, []]);
     });
 });
+
+// From the start of an address's release until it is blocked, it connects every 5 ms. Prints how many connections nobody resets.
+const CONNECT_TO_THE_END = `
+import os, select, socket, sys, time
+while not os.path.exists('/shared/releasing-' + sys.argv[1]): time.sleep(0.001)
+left = set()
+try:
+    while True: left.add(socket.create_connection((sys.argv[1], 445), timeout=0.2)); time.sleep(0.005)
+except OSError: made, end = len(left), time.time() + 20
+while left and time.time() < end: left -= set(select.select(left, [], [], 0.1)[0])
+print(made, len(left))`;
+
+// Such a connection can begin and end between two listings. A busy machine hides that. TRIALS says how many stops are made.
+for (const [version, release] of RELEASES)
+  stage(`on CTDB ${version}, clients that connect`, { release }, (scene) =>
+    scene(`just before CTDB ${version} releases their address are reset`, async (first, _, test) => {
+      const { ctdb, etcd } = first;
+      const missed = [];
+      for (let left = Number(process.env['TRIALS'] ?? 2); left > 0; left -= 1) {
+        const trial = await Trial.begin({ ctdb, etcd });
+        const { other } = trial;
+        const [address] = await other.publicAddresses();
+        await rm(join(ctdb.shared, `releasing-${address}`), { force: true });
+        // The fence has suspended smbd by then.
+        await trial.onEvents(other, 'releaseip', 'sleep 1; touch "/shared/releasing-$3"');
+        trial.defer(() => tell(other, 'continue'));
+        const client = ctdb.clientMachine.run('python3', ['-c', CONNECT_TO_THE_END, address], 60_000);
+        await tell(other, 'stop');
+        const [made, hanging] = (await client).stdout.split(' ').map(Number);
+        await trial.end();
+        assert.ok(made > 0, 'no client has connected');
+        missed.push(hanging);
+      }
+      test.diagnostic(`connections that hang, in each stop: ${missed.join(' ')}`);
+      assert.equal(Math.max(...missed), 0);
+    }),
+  );
 
 stage('with slow event scripts', { addressesPerNode: 2 }, (scene) => {
   scene('the fence removes the addresses that are left, IPv6 too, and says so', async (trial, play) => {

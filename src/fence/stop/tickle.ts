@@ -6,19 +6,38 @@
 import type { RunCommand } from '../../base/command.ts';
 
 // CTDB's release ends this side of each connection, so they are listed again and again until the addresses are gone: for 10 s at
-// most. A tickle has no effect before the takeover, which this node may not hear of, so it is repeated for 15 s. `ctdb tickle`
-// reads the receiver first, and that of CTDB 4.13 takes no brackets. It fails if one client has no route, but has tickled the
-// others then. So the rounds go on, and only a failure of the last is reported.
+// most. One can begin and end between two listings. `ss -E` names it when it is destroyed, which is only after smbd has gone on
+// and accepted it. That second list is tickled apart from the first, so it can neither delay nor spoil it. It can have peers
+// without a port, for which `ctdb tickle` would reject all of it.
+//
+// A tickle has no effect before the takeover, which this node may not hear of, so it is repeated for 15 s. `ctdb tickle` reads
+// the receiver first, and that of CTDB 4.13 takes no brackets. It fails if one client has no route, but has tickled the others
+// then. So the rounds go on, and only a failure of the last is reported.
 const TICKLE_SCRIPT = `
 filter=$(printf ' or src [%s]' "$@")
+questions=$(printf 'address show to %s\\n' "$@")
+is_left() { echo "$questions" | ip -oneline -force -batch - | grep -q .; }
+until_gone() { for _ in $(seq 100); do { "$1" && is_left; } || break; sleep 0.1; done; }
 list() { ss -Htn state connected exclude time-wait "\${filter# or }"; }
-is_left() { printf 'address show to %s\\n' "$@" | ip -oneline -force -batch - | grep -q .; }
-listed=$(for _ in $(seq 100); do list && is_left "$@" || break; sleep 0.1; done; list) || exit
-connections=$(echo "$listed" | tr -d '[]' | awk 'NF { print $5, $4 }' | sort -u)
-[ -n "$connections" ] || exit 0
-tickle() { echo "$connections" | ctdb tickle; }
-for _ in $(seq 14); do tickle 2>/dev/null; sleep 1; done
-tickle
+list_living() { until_gone list; list; }
+list_destroyed() {
+  stdbuf -oL ss -EHtn "\${filter# or }" &
+  until_gone true
+  sleep 2
+  kill $! 2>/dev/null
+  wait $! 2>/dev/null
+  [ $? = 143 ]
+}
+tickle() {
+  listed=$("$1")
+  status=$?
+  connections=$(echo "$listed" | tr -d '[]' | awk '$5 ~ /:[0-9]+$/ { print $5, $4 }' | sort -u)
+  [ -n "$connections" ] || return $status
+  for _ in $(seq 14); do echo "$connections" | ctdb tickle 2>/dev/null; sleep 1; done
+  echo "$connections" | ctdb tickle && return $status
+}
+tickle list_destroyed &
+tickle list_living && wait $!
 `;
 const TIMEOUT_MS = 60_000;
 
