@@ -6,12 +6,15 @@ import {
   manualSettings,
   onGluster,
   playOnOther,
+  powerOff,
   serveVolume,
+  settingsOf,
   untilMountFails,
   WITHOUT_MOUNT,
 } from './support/gluster.ts';
 import { followerIsCutOff } from './support/scripts.ts';
 import { stage } from './support/stage.ts';
+import { seconds, Trial } from './support/trial.ts';
 
 const CACHES = {
   'with the volume mounted': {
@@ -95,3 +98,36 @@ stage('on GlusterFS', onGluster('bookworm'), (scene) => {
     });
   }
 });
+
+const longestPauseMs = ({ records }) =>
+  Math.max(...records.slice(1).map(({ atMs }, nth) => atMs - records[nth].atMs));
+
+// The pauses of docs/reference/pauses.md. TRIALS says how often each is measured.
+for (const profile of ['default', 'fast'])
+  stage(`on GlusterFS 11, ${profile} profile`, { ...onGluster('trixie'), profile }, (scene) =>
+    scene(
+      `a power loss costs no record, and no session on another node: ${profile} profile`,
+      async (first, _, test) => {
+        const { ctdb, etcd } = first;
+        await serveVolume(ctdb, { settings: settingsOf(profile) });
+        for (let left = Number(process.env['TRIALS'] ?? 1); left > 0; left -= 1) {
+          const trial = await Trial.begin({ ctdb, etcd });
+          const { other } = trial;
+          const { faults, outcomes, fromMs } = await trial.play({
+            lost: [other],
+            fault: () => powerOff(trial, other),
+          });
+          const { true: hit, false: spared } = Object.groupBy(
+            outcomes,
+            ({ witness }) => witness.node === other,
+          );
+          const pauseMs = Math.max(...spared.map(({ witness }) => longestPauseMs(witness)));
+          const blockedMs = Math.max(...hit.map(({ rival }) => rival.records[0]?.atMs - fromMs));
+          test.diagnostic(
+            `the other nodes' clients wait ${seconds(pauseMs)}; its files are written again after ${seconds(blockedMs)}`,
+          );
+          assert.deepEqual(faults, []);
+        }
+      },
+    ),
+  );

@@ -45,8 +45,7 @@ roots_of() {
     if grep -qzE "/stage\.ts.*$release" "$@"; then echo "$release-smbd"; fi
   done
   if [[ $* == *fence-ceph* ]]; then echo bookworm-ceph; fi
-  if [[ $* == *gluster*.test* ]]; then echo bookworm-gluster; fi
-  if [[ $* == *gluster-defaults* ]]; then echo trixie-gluster; fi
+  if [[ $* == *gluster*.test* ]]; then printf '%s\n' {bookworm,trixie}-gluster; fi
 }
 
 what=${1:?test, compare, soak or cost}

@@ -1,4 +1,4 @@
-/** Real GlusterFS with a brick on each node, set up by the blocks of the manual. */
+/** Real GlusterFS with a brick on each node, or all on another machine, set up by the blocks of the manual. */
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,18 +19,17 @@ const START = `
 for directory in /var/lib/glusterd /var/log/glusterfs /srv; do mkdir -p $directory; mount -t tmpfs tmpfs $directory; done
 touch /tmp/fstab; mount --bind /tmp/fstab /etc/fstab
 echo 127.0.0.1 localhost > /tmp/hosts; touch /etc/hosts; mount --bind /tmp/hosts /etc/hosts
-mkdir /srv/files
-glusterd`;
+mkdir /srv/files`;
 
 const shell = (node, script) =>
   runChecked('nsenter', node.entry('bash', ['-ec', script]), { limitMs: LIMIT_MS });
 
-const onAll = ({ nodes }, scriptOf) => Promise.all(nodes.map((node) => shell(node, scriptOf(node))));
+const onAll = (machines, scriptOf) => Promise.all(machines.map((one) => shell(one, scriptOf(one))));
 
 /** After a cut, Gluster's servers can take longer than CTDB to find each other. */
-function untilConnected(ctdb) {
-  const hasAll = (said) => said.match(/Peer in Cluster \(Connected\)/g)?.length === ctdb.nodes.length - 1;
-  const look = async () => (await onAll(ctdb, () => 'gluster peer status')).every(hasAll);
+function untilConnected({ storage: { servers } }) {
+  const hasAll = (said) => said.split('Peer in Cluster (Connected)').length === servers.length;
+  const look = async () => (await onAll(servers, () => 'gluster peer status')).every(hasAll);
   return waitFor("Gluster's servers are connected", look, { withinMs: LIMIT_MS, everyMs: 1_000 });
 }
 
@@ -46,30 +45,42 @@ async function configureSamba({ nodes, shared }) {
   }
 }
 
-/** The options of a stage whose nodes are Gluster's servers. Each scene begins with `serveVolume`. */
-export const onGluster = (release) => ({
+/**
+ * The options of a stage on GlusterFS. Each scene begins with `serveVolume`.
+ * @param isApart one other machine has all bricks; otherwise the nodes are Gluster's servers
+ */
+export const onGluster = (release, { isApart = false } = {}) => ({
   root: fileURLToPath(new URL(`../../../.cache/ctdb/${release}-gluster`, import.meta.url)),
   prepare: async (ctdb) => {
-    const [first, ...others] = ctdb.nodes;
+    const servers = isApart ? [await ctdb.bootStorageMachine()] : ctdb.nodes;
+    const [first, ...others] = servers;
     await configureSamba(ctdb);
-    await onAll(ctdb, () => START);
+    await onAll([...new Set([...ctdb.nodes, ...servers])], () => START);
+    await onAll(servers, () => 'glusterd');
     for (const { address } of others) await shell(first, `gluster peer probe ${address}`);
     const copy = (from, to) => async (files) => {
       await untilConnected(ctdb);
       // The last node is never a trial's `other`, so its mount has had no fault.
       await shell(ctdb.nodes.at(-1), `cd ${from}; cp ${files.join(' ')} ${to}`);
     };
-    ctdb.storage = { put: copy('/shared/data', '/srv/files'), get: copy('/srv/files', '/shared/data') };
+    ctdb.storage = {
+      servers,
+      put: copy('/shared/data', '/srv/files'),
+      get: copy('/srv/files', '/shared/data'),
+    };
   },
 });
 
-/** The commands for the manual's settings, but for that named `without`. */
-export const manualSettings = (without) => [
-  // With the default of 42 s, the other nodes' clients come close to their own timeout.
-  'gluster volume set vol network.ping-timeout 10',
-  ...pageBlock('sh gluster-settings')
+/** The commands for the manual's settings, but for those named `without`. */
+export const manualSettings = (...without) =>
+  pageBlock('sh gluster-settings')
     .split('\n')
-    .filter((line) => !line.split(' ').includes(without)),
+    .filter((line) => !without.some((name) => line.split(' ').includes(name)));
+
+/** The same for one of the timing profiles that `join` writes. */
+export const settingsOf = (profile) => [
+  ...manualSettings(),
+  ...(profile === 'fast' ? [pageBlock('sh gluster-fast')] : []),
 ];
 
 /**
@@ -83,23 +94,45 @@ export async function serveVolume(
   ctdb,
   { layout = 'replica 3', settings = manualSettings(), editMount = (text) => text, share = [] } = {},
 ) {
-  const bricks = ctdb.nodes.map(({ address }) => `${address}:/srv/brick`);
+  const { nodes, storage } = ctdb;
+  const [first] = storage.servers;
+  const bricks = [0, 1, 2].map((nth) => `${(storage.servers[nth] ?? first).address}:/srv/brick${nth}`);
+  const source = nodes.includes(first) ? 'localhost' : first.address;
   await untilConnected(ctdb);
-  await onAll(ctdb, () => 'if mountpoint -q /srv/files; then umount --lazy /srv/files; fi; : > /etc/fstab');
+  await onAll(nodes, () => 'if mountpoint -q /srv/files; then umount --lazy /srv/files; fi; : > /etc/fstab');
   await shell(
-    ctdb.node(0),
+    first,
     'if gluster volume info vol; then for step in stop delete; do gluster --mode=script volume $step vol; done; fi',
   );
-  await onAll(ctdb, () => 'rm -rf /srv/brick');
+  await onAll(storage.servers, () => 'rm -rf /srv/brick?');
   await shell(
-    ctdb.node(0),
+    first,
     `gluster --mode=script volume create vol ${layout} ${bricks.join(' ')} force
     ${settings.join('\n')}
     gluster volume start vol`,
   );
-  await onAll(ctdb, (node) => editMount(pageBlock('sh gluster-mount'), node));
-  await writeFile(join(ctdb.shared, 'share.conf'), ['path = /srv/files', ...share, ''].join('\n'));
-  await onAll(ctdb, () => 'smbcontrol smbd reload-config');
+  await onAll(nodes, (node) => editMount(pageBlock('sh gluster-mount').replace('localhost', source), node));
+  const lines = ['path = /srv/files', `glusterfs:volfile_server = ${source}`, ...share, ''];
+  await writeFile(join(ctdb.shared, 'share.conf'), lines.join('\n'));
+  await onAll(nodes, () => 'smbcontrol smbd reload-config');
+}
+
+/** Runs these commands for the volume, and mounts it again on each node. No client may be connected. */
+export async function changeVolume({ nodes, storage }, settings) {
+  await shell(storage.servers[0], settings.join('\n'));
+  await onAll(nodes, () => 'umount /srv/files; mount /srv/files');
+}
+
+/** Ends with the fault. Until then the node's brick is as silent as the node. */
+export async function powerOff(trial, node) {
+  await trial.powerOff(node);
+  // The last to be deferred is the first to be undone, and CTDB's monitor needs the mount.
+  trial.defer(async () => {
+    await node.cable.mend();
+    await shell(node, 'umount --lazy /srv/files; glusterd');
+    await untilConnected(trial.ctdb);
+    await shell(node, 'mount /srv/files');
+  });
 }
 
 /** Resolves when the mount of a node that is cut off has given the other bricks up. A write blocks until then. */

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -32,10 +32,11 @@ export class Witnesses {
 
   constructor(ctdb, plans) {
     this.#ctdb = ctdb;
-    this.pairs = plans.map(({ node, address, rivalOn, rests = false }) => {
+    this.pairs = plans.map(({ node, address, rivalOn, rests = false, asksEarly = rests }) => {
       const file = `exclusive${(files += 1)}`;
       return {
         rests,
+        asksEarly,
         witness: clientOf(`witness${files}`, node, address, file),
         rival: rivalOn && clientOf(`rival${files}`, rivalOn, rivalOn.address, file),
       };
@@ -44,8 +45,8 @@ export class Witnesses {
 
   /**
    * Resolves when the witnesses write and the rivals are connected.
-   * @param plans `{ node, address, rivalOn, rests }`. A rival that asks early pulls the file's record in CTDB to its node, which
-   *   stalls a witness that writes. So either the rival waits for `startRivals`, or the witness `rests` until `wakeWitnesses`.
+   * @param plans `{ node, address, rivalOn, rests, asksEarly }`. A rival that asks early pulls the file's record in CTDB to its
+   *   node, which stalls a witness that writes. So it waits for `startRivals`, unless the witness `rests` until `wakeWitnesses`.
    */
   static async start(ctdb, plans) {
     const made = new Witnesses(ctdb, plans);
@@ -75,8 +76,9 @@ export class Witnesses {
     );
     this.#launch(witnessesOf(writing), String(RECORDS_AHEAD))?.end();
     this.#gates.resting = this.#launch(witnessesOf(resting), String(RECORDS_AHEAD));
-    this.#gates.rivals = this.#launch(rivalsOf(writing), 'ask');
-    const early = this.#launch(rivalsOf(resting), 'ask');
+    const { true: eager = [], false: patient = [] } = Object.groupBy(this.pairs, (one) => one.asksEarly);
+    this.#gates.rivals = this.#launch(rivalsOf(patient), 'ask');
+    const early = this.#launch(rivalsOf(eager), 'ask');
     await this.until(
       'the witnesses have written, and the rivals are connected',
       ({ witness, rival }) =>
@@ -85,7 +87,7 @@ export class Witnesses {
     for (const node of this.#ctdb.nodes) this.#sessions.set(node, await node.pidsConnectedTo(witnessMachine));
     if (early === undefined) return;
     early.end();
-    await this.until('the early rivals have asked', ({ rests, rival }) => !rests || rival.wasRefused);
+    await this.until('the early rivals have asked', ({ asksEarly, rival }) => !asksEarly || rival.wasRefused);
   }
 
   /** Starts the clients, and returns the stream at whose end they go on from `step`. */
@@ -114,6 +116,11 @@ export class Witnesses {
 
   wakeWitnesses() {
     this.#gates.resting?.end();
+  }
+
+  /** The sessions that the node had before the fault, as far as they have a thread left. One can still wait for the storage. */
+  sessionsLeftOn(node) {
+    return this.#sessions.get(node).filter((pid) => existsSync(`/proc/${pid}`));
   }
 
   /** Whether a witness can write no more. One whose public address has gone does not hear that its smbd has exited. */
