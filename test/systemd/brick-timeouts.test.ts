@@ -3,11 +3,14 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { pageBlock } from '../support/page-blocks.ts';
+import { waitFor } from '../support/wait.ts';
 import { FirstShare, follow, smbclient } from './first-share.ts';
 import { GLUSTER_PORTS, serveVolume } from './gluster.ts';
+import { WAIT_MS } from './machine.ts';
 import { Writer } from './writer.ts';
 
 const ID = 'samba-gluster-timeout';
+const MOUNT_PID = "pgrep -f '^/usr/sbin/glusterfs .* /srv/files$'";
 const TIMEOUTS = pageBlock('sh gluster-settings').match(/(server|network)\.\S+/g);
 
 async function findingsOn(node) {
@@ -29,7 +32,7 @@ describe("the timeouts of GlusterFS's bricks", () => {
 
   /** The longest time until a brick probes its connection from this node's mount, in whole seconds. */
   async function nextProbeS(node) {
-    const sockets = await node.run(`pid=$(pgrep -f '^/usr/sbin/glusterfs .* /srv/files$')
+    const sockets = await node.run(`pid=$(${MOUNT_PID})
       ss -Htnp state established 'not dport 24007' | grep "pid=$pid,"`);
     const ends = [...sockets.matchAll(/([\d.]+:\d+) +(([\d.]+):\d+)/g)];
     assert.equal(ends.length, 3, sockets);
@@ -84,6 +87,8 @@ describe("the timeouts of GlusterFS's bricks", () => {
     await writer.during(t, () => nodes[0].run(remedy.match(/gluster volume set [^;]+/g).join('\n')));
     for (const node of nodes) {
       await untilSettled();
+      const isOld = async () => (await nextProbeS(node)) > 1;
+      await waitFor('the mount still has its old connections', isOld, { withinMs: WAIT_MS, everyMs: 1_000 });
       await writer.during(t, () => node.run(/systemctl stop.*/.exec(remedy)[0]));
     }
     await untilSettled();
@@ -97,16 +102,16 @@ describe("the timeouts of GlusterFS's bricks", () => {
 
   test('a mount that is in use keeps its connections and leaves CTDB off, until the line is run again', async () => {
     const node = nodes[1];
-    await node.run(`gluster volume set vol server.keepalive-time 15
-      systemd-run --unit user --service-type exec sh -c 'cd /srv/files; sleep infinity'`);
+    const pid = await node.run(MOUNT_PID);
+    await node.run("systemd-run --unit user sh -c 'cd /srv/files; sleep infinity'");
     await node.until('[ $(readlink /proc/$(systemctl show user -P MainPID)/cwd) = /srv/files ]');
     const { status, output } = await node.try(pageBlock('sh gluster-remount'));
     assert.notEqual(status, 0, output);
     assert.notEqual((await node.try('systemctl is-active ctdb')).status, 0);
-    assert.ok((await nextProbeS(node)) <= 1);
+    assert.equal(await node.run(MOUNT_PID), pid);
     await node.run('systemctl stop user');
     await follow(node, 'gluster-remount');
-    assert.ok((await nextProbeS(node)) > 1);
+    await node.until(`! kill -0 ${pid}`);
     await share.untilWell();
   });
 });

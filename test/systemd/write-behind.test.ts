@@ -89,11 +89,39 @@ describe("GlusterFS's write-behind", () => {
     await assertJoin(0, []);
   });
 
-  test('a bind mount of a directory is found', async (t) => {
+  test('a bind mount of a directory is found, also in quotes, unless it is read-only', async (t) => {
     t.after(() => node.run('umount "/srv/a part"').then(() => configure(node)));
     await node.run('mkdir "/srv/a part"; mount --bind /srv/files/share "/srv/a part"');
     await configure(node, { share: 'path = /srv/a part' });
     await assertJoin(2, [ID]);
+    await configure(node, { share: 'path = "/srv/a part"' });
+    await assertJoin(2, [ID]);
+    await node.run('mount -o remount,bind,ro "/srv/a part"');
+    await assertJoin(0, []);
+  });
+
+  test('only a share that takes writes counts', async (t) => {
+    t.after(() => configure(node));
+    for (const [lines, isRefused] of [
+      [{ share: 'writeable = no' }, false],
+      [{ share: 'writeable = no', global: 'write list = alice' }, true],
+      [{ global: 'available = no' }, false],
+    ]) {
+      await configure(node, lines);
+      await (isRefused ? assertJoin(2, [ID]) : assertJoin(0, []));
+    }
+  });
+
+  test('pass-through lifts the refusal for a mount that was made with it', async (t) => {
+    t.after(() => node.run('umount /srv/new').then(() => configure(node)));
+    const option = 'vol performance.write-behind-pass-through';
+    await node.run(
+      `gluster volume set ${option} on; mkdir /srv/new; mount -t glusterfs localhost:/vol /srv/new`,
+    );
+    await assertJoin(2, [ID]);
+    await node.run(`gluster volume reset ${option}`);
+    await configure(node, { share: 'path = /srv/new/share' });
+    await assertJoin(0, []);
   });
 
   test('with shares in the registry and no CTDB, join goes on, and says that it cannot tell', async (t) => {
