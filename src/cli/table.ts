@@ -144,7 +144,7 @@ export const COMMANDS = {
       its lease, usually within 2 s. If it does not renew, the command waits until the lease has expired, also with --force.
       It does not wait for a dead process of this host, or for another program, and deletes nothing if the holder has changed.
       The holder notices within milliseconds, and CTDB elects a new leader. CTDB's log on the holder's node names the user and the host
-      that ran the command. Only a holder that stalls or loses its etcd member just after that renewal can overlap with the new one,
+      that ran the command. If the holder stalls or loses its etcd member just after that renewal, it can overlap with the new one
       for up to 7.5 s (with lock_ttl = 9).`,
     failure: 'Cannot release the lock',
     options: {

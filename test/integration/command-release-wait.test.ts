@@ -182,12 +182,12 @@ void describe('release never makes two claims [real time]', () => {
     assert.equal((await scene.bench.key()).value.pid, next.pid);
   });
 
-  for (const [cause, stop] of [
-    ['Ctrl-C', (child) => child.kill('SIGINT')],
-    ['a failure of etcd', (_, way) => way.blackHole()],
+  for (const [cause, stop, lock_ttl, expected] of [
+    ['Ctrl-C', (child) => child.kill('SIGINT'), 60, 1],
+    ['a failure of etcd that lasts', (_, way) => way.blackHole(), 15, 2],
   ])
-    test(`${cause} during the wait leaves the key as it was, with status 2`, async () => {
-      await using scene = await makeScene(cluster, { lock_ttl: 60 });
+    test(`${cause} ends the wait with status ${expected}`, async () => {
+      await using scene = await makeScene(cluster, { lock_ttl });
       await using way = await TcpProxy.start(cluster.member(1).endpoint);
       await scene.bench.configure({ hosts: way.endpoint });
       const before = await cluster.keys(scene.bench.directory);
@@ -196,6 +196,8 @@ void describe('release never makes two claims [real time]', () => {
       await waits();
       stop(child, way);
       const { status, output } = await ended;
-      assert.deepEqual([status, await cluster.keys(scene.bench.directory)], [2, before], output);
+      assert.equal(status, expected, output);
+      // The command gives etcd a whole TTL, in which the lease expires.
+      if (expected === 1) assert.deepEqual(await cluster.keys(scene.bench.directory), before);
     });
 });

@@ -4,9 +4,11 @@
  * that is left: it waits until it has seen the holder renew.
  */
 import { sleepUntil } from '../../base/clock.ts';
+import { EtcdError } from '../../base/errors.ts';
 import { say } from '../../cli/layout.ts';
 import type { Send } from '../../cluster/hedged-call.ts';
 import type { AdminMember } from '../../etcd/admin.ts';
+import { catchEtcdError } from '../../inspect/call.ts';
 import { type Contender, leaseText } from '../../inspect/lock-view.ts';
 import { COMMAND_TIMEOUT_MS, type Lock } from '../../inspect/lock.ts';
 import { isDying, sinceRenewalMs } from '../../lock/contention.ts';
@@ -31,32 +33,45 @@ export const isAmong = (
 
 /**
  * Waits until the holder's key may be deleted, or is gone, and says why.
- * @throws {EtcdError} when etcd does not answer, and after Ctrl-C
+ * @throws {EtcdError} when etcd has not answered for a whole TTL
  */
 export async function waitToDelete(
   holder: Contender,
   { members, directory }: Lock,
   context: CommandContext,
-): Promise<'deletable' | 'gone'> {
+): Promise<'deletable' | 'gone' | 'interrupted'> {
   const { clock, out, interrupted } = context;
   const { record, leaseId } = holder;
   // Another program leads no CTDB, and need not renew at all. A key without a lease never expires.
   if (record === null || leaseText(holder) === '') return 'deletable';
   const ask = <T>(send: Send<AdminMember, T>): Promise<T> =>
     members.call(send, clock.now() + COMMAND_TIMEOUT_MS, interrupted);
+  const read = async () => {
+    const lease = await ask((member, call) => member.timeToLive(leaseId, call));
+    const answeredAtMs = clock.now();
+    // After the lease, so that the term shows each election that can have restarted it.
+    return { lease, answeredAtMs, ...(await ask((member, call) => member.readDirectory(directory, call))) };
+  };
 
   let said: 'waiting' | 'overdue' | undefined;
   let raftTerm: bigint | undefined;
   /** The lease was last restarted before this instant, as far as is known in this raft term. */
   let restartedByMs: number | undefined;
-  let livedAtMs = clock.now();
+  let [livedAtMs, heardAtMs] = [clock.now(), clock.now()];
   let [renewals, wanted] = [0, 1];
   while (!isDead(holder, context)) {
     const sentAtMs = clock.now();
-    const lease = await ask((member, call) => member.timeToLive(leaseId, call));
-    const answeredAtMs = clock.now();
-    // After the lease, so that the term shows each election that can have restarted it.
-    const { header, keys } = await ask((member, call) => member.readDirectory(directory, call));
+    const reading = await read().catch(catchEtcdError);
+    if (interrupted.aborted) return 'interrupted';
+    if (reading instanceof EtcdError) {
+      if (clock.now() - heardAtMs > record.ttlMs) throw reading;
+      // The holder may have been without etcd too.
+      [restartedByMs, renewals, wanted] = [undefined, 0, 2];
+      await sleepUntil(clock, clock.now() + POLL_MS, interrupted);
+      continue;
+    }
+    const { lease, answeredAtMs, header, keys } = reading;
+    heardAtMs = answeredAtMs;
     if (!isAmong(holder, keys)) return 'gone';
 
     // If etcd keeps the key of an expired lease, only a deletion frees the lock. No claim outlasts a whole TTL.

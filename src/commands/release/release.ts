@@ -40,8 +40,12 @@ export async function run({ options }: Args<'release'>, context: CommandContext)
     const question = 'Take the lock away from this holder? CTDB then holds an election';
     const isForced = options.force || options.dead;
     if (!(await confirm({ question, refusal: 'Nothing released', isForced }, context))) return 1;
-    if ((await waitToDelete(holder, lock, context)) === 'gone')
-      return await reportChange(holder, known, lock, context);
+    const outcome = await waitToDelete(holder, lock, context);
+    if (outcome === 'gone') return await reportChange(holder, known, lock, context);
+    if (outcome === 'interrupted') {
+      say(context.err, 'Nothing released');
+      return 1;
+    }
     const key = await recordUser(holder, lock, context);
     const { succeeded, header } = await members.call(
       (member, call) => member.deleteExactly(key, call),

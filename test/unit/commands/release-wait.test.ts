@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { EtcdError } from '../../../src/base/errors.ts';
 import { waitToDelete } from '../../../src/commands/release/holder-wait.ts';
 
 const TTL_MS = 9_000;
@@ -8,8 +9,16 @@ const TTL_MS = 9_000;
  * Waits from the instant 0 on a lease whose history is given. Resolves to the outcome and its instant.
  * @param renewals their instants, the first of them before 0
  * @param elections `[atMs, extraMs, isShown]`: a new raft leader restarts the lease, and the headers may show its term
+ * @param outage from when until when etcd does not answer
  */
-async function wait({ renewals, elections = [], keepsKey = false, deadAtMs = Infinity, holder = {} }) {
+async function wait({
+  renewals,
+  elections = [],
+  outage = [],
+  keepsKey = false,
+  deadAtMs = Infinity,
+  holder = {},
+}) {
   let nowMs = 0;
   const clock = {
     now: () => nowMs,
@@ -37,16 +46,20 @@ async function wait({ renewals, elections = [], keepsKey = false, deadAtMs = Inf
       keys: leftMs() >= 0 || keepsKey ? [key] : [],
     }),
   };
+  const call = async (send) => {
+    if (outage[0] <= nowMs && nowMs < outage[1]) throw new EtcdError('timeout', 'etcd1:2379', 'no answer');
+    return send(member);
+  };
   const outcome = await waitToDelete(
     { ...key, record: { host: 'fs1', ttlMs: TTL_MS, refreshMs: 2_000 }, ...holder },
-    { members: { call: async (send) => send(member) } },
+    { members: { call } },
     {
       clock,
       out: { write: () => undefined },
       interrupted: new AbortController().signal,
       host: { hostName: 'fs1', isDead: () => nowMs >= deadAtMs },
     },
-  );
+  ).catch((error) => (error instanceof EtcdError ? 'failed' : Promise.reject(error)));
   return [outcome, nowMs];
 }
 
@@ -76,6 +89,12 @@ for (const [fact, history, expected] of [
     { renewals: [-500, 1_500, 3_500], elections: [[1_000, 1_000, true]] },
     ['deletable', 3_500],
   ],
+  [
+    'the wait outlasts an outage of etcd, after which the holder has to renew twice',
+    { renewals: [-500, 7_500, 9_500, 11_500], outage: [500, 7_000] },
+    ['deletable', 9_500],
+  ],
+  ['an outage of a whole TTL ends it', { renewals: [-500], outage: [500, Infinity] }, ['failed', 9_500]],
   ['the death of the holder ends the wait', { renewals: [-500], deadAtMs: 700 }, ['deletable', 700]],
   [
     'a key that outlasts its lease may go a TTL later',
