@@ -2,6 +2,7 @@
 // can have another owner. All bricks are on another machine, where that happens in every cut.
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
+import { brickTimeoutsFor } from '../../src/commands/check/checks/bricks.ts';
 import { limitsOf } from '../../src/fence/timing.ts';
 import {
   changeVolume,
@@ -27,13 +28,16 @@ const TIMEOUTS = [
   'network.ping-timeout',
 ];
 
-// The network faults that docs/tuning.md lets each profile outlast.
-const HARMLESS_MS = { default: 10_000, fast: 2_000 };
+// The network faults that docs/tuning.md lets the connections to the bricks outlast.
+const HARMLESS_MS = { default: 10_000, fast: 1_500 };
 
 const cutOff = ({ ctdb, network, other }) => network.cut(other, 'nodes', 'etcd', ...ctdb.storage.servers);
 
-/** Resolves to the number of files that have lost a record. */
-async function playWaitingWrite(trial, play, test) {
+/**
+ * Resolves to the number of files that have lost a record.
+ * @param changeMs when in the cut another node makes a file
+ */
+async function playWaitingWrite(trial, play, test, changeMs) {
   const { other, leader } = trial;
   const plan = { node: other, address: other.address, rivalOn: leader, rests: true, asksEarly: false };
   let cutAtMs;
@@ -46,7 +50,11 @@ async function playWaitingWrite(trial, play, test) {
     const { witnesses } = trial;
     const written = witnesses.pairs[0].witness.records.length;
     // The last write before the stop leaves the storage the least time to give it up.
-    await delay(limitsOf(keepaliveOf(other) * 1_000).patienceMs - 1_500);
+    const writeMs = limitsOf(keepaliveOf(other) * 1_000).patienceMs - 1_500;
+    // With upcalls, a brick tells the silent node of this change, and waits for its whole timeout again.
+    await delay(changeMs ?? writeMs * 0.85);
+    await leader.run('touch', [`/srv/files/changed-${cutAtMs}`]);
+    await delay(Math.max(0, cutAtMs + writeMs - Date.now()));
     witnesses.wakeWitnesses();
     await witnesses.until('the rivals write', ({ rival }) => rival.records.length >= 5, 90_000);
     const left = witnesses.sessionsLeftOn(other).length;
@@ -115,6 +123,17 @@ for (const [version, release] of [
       scene(`${where}, mounted: it lands with Gluster's own timeouts`, async (trial, ...rest) => {
         await serveVolume(trial.ctdb, { settings: manualSettings(...TIMEOUTS) });
         assert.notEqual(await playWaitingWrite(trial, ...rest), 0);
+      });
+
+      scene(`${where}, mounted with upcalls: a write that waits does not land`, async (trial, ...rest) => {
+        const { 'server.tcp-user-timeout': timeoutS } = brickTimeoutsFor(
+          keepaliveOf(trial.other) * 1_000,
+          true,
+        );
+        const changes = ['features.cache-invalidation on', `server.tcp-user-timeout ${timeoutS}`];
+        const settings = [...settingsOf(profile), ...changes.map((one) => `gluster volume set vol ${one}`)];
+        await serveVolume(trial.ctdb, { settings });
+        assert.equal(await playWaitingWrite(trial, ...rest, timeoutS * 1_000 - 1_200), 0);
       });
 
       for (const [name, share] of Object.entries({ 'without a mount': WITHOUT_MOUNT, mounted: [] }))

@@ -17,6 +17,8 @@ export interface Bricks {
   readonly timeouts: BrickTimeouts;
   /** `transport.keepalive` */
   readonly hasKeepalive: boolean;
+  /** `features.cache-invalidation`: a brick tells a client when another has changed what it has cached. */
+  readonly hasUpcalls: boolean;
 }
 
 export interface ShareOnBricks extends ShareOnGluster {
@@ -26,17 +28,20 @@ export interface ShareOnBricks extends ShareOnGluster {
 
 const TIMEOUT_MS = 3_000;
 const NO_ANSWER = 'gluster does not answer';
+const OFF = /^(0|off|no|false|disable)$/i;
 
 /**
  * From a node's last packet until the bricks drop its connection; Infinity if only the kernel's own limits end it. Linux
  * drops an idle one when a probe is due, and at least one has had no answer (net/ipv4/tcp_timer.c). Gluster sets the timeout
  * only after it has turned the probes on, which fails with a time of 0 (rpc/rpc-transport/socket/src/socket.c).
+ * An upcall starts the timeout anew, and can come at its last moment.
  */
-export function brickWaitMs({ timeouts, hasKeepalive }: Bricks): number {
+export function brickWaitMs({ timeouts, hasKeepalive, hasUpcalls }: Bricks): number {
   const timeoutS = timeouts['server.tcp-user-timeout'];
   const [idleS, intervalS] = [timeouts['server.keepalive-time'], timeouts['server.keepalive-interval']];
   if (!hasKeepalive || [timeoutS, idleS, intervalS].includes(0)) return Infinity;
-  return (idleS + intervalS * Math.max(1, Math.ceil((timeoutS - idleS) / intervalS))) * 1_000;
+  const probedS = idleS + intervalS * Math.max(1, Math.ceil((timeoutS - idleS) / intervalS));
+  return (probedS + (hasUpcalls ? timeoutS : 0)) * 1_000;
 }
 
 function failureOf(outcome: CommandOutcome): string {
@@ -63,7 +68,8 @@ async function readBricks({ volume, brick }: GlusterClient, run: RunCommand): Pr
   if (odd !== undefined) return `gluster shows no number of seconds for ${odd}`;
   return {
     timeouts: Object.fromEntries(TIMEOUTS.map((name) => [name, Number(values.get(name))])) as BrickTimeouts,
-    hasKeepalive: !/^(0|off|no|false|disable)$/i.test(values.get('transport.keepalive') ?? ''),
+    hasKeepalive: !OFF.test(values.get('transport.keepalive') ?? ''),
+    hasUpcalls: !OFF.test(values.get('features.cache-invalidation') ?? ''),
   };
 }
 

@@ -21,6 +21,9 @@ touch /tmp/fstab; mount --bind /tmp/fstab /etc/fstab
 echo 127.0.0.1 localhost > /tmp/hosts; touch /etc/hosts; mount --bind /tmp/hosts /etc/hosts
 mkdir /srv/files`;
 
+// `mountpoint` would ask the mount, which fails while that has no connection.
+const UNMOUNT = "if grep -q ' /srv/files ' /proc/mounts; then umount --lazy /srv/files; fi; : > /etc/fstab";
+
 const shell = (node, script) =>
   runChecked('nsenter', node.entry('bash', ['-ec', script]), { limitMs: LIMIT_MS });
 
@@ -99,7 +102,7 @@ export async function serveVolume(
   const bricks = [0, 1, 2].map((nth) => `${(storage.servers[nth] ?? first).address}:/srv/brick${nth}`);
   const source = nodes.includes(first) ? 'localhost' : first.address;
   await untilConnected(ctdb);
-  await onAll(nodes, () => 'if mountpoint -q /srv/files; then umount --lazy /srv/files; fi; : > /etc/fstab');
+  await onAll(nodes, () => UNMOUNT);
   await shell(
     first,
     'if gluster volume info vol; then for step in stop delete; do gluster --mode=script volume $step vol; done; fi',

@@ -12,6 +12,7 @@ import { pageBlock, PAGES } from '../../../support/page-blocks.ts';
 const [TIMEOUT, IDLE, INTERVAL] = ['tcp-user-timeout', 'keepalive-time', 'keepalive-interval'].map(
   (one) => `server.${one}`,
 );
+const UPCALLS = 'features.cache-invalidation';
 const PING = 'network.ping-timeout';
 // As GlusterFS 10.3 and 11.1 print them.
 const DEFAULTS = {
@@ -21,6 +22,7 @@ const DEFAULTS = {
   [TIMEOUT]: '42 (DEFAULT)',
   [IDLE]: 20,
   [INTERVAL]: 2,
+  [UPCALLS]: 'off (DEFAULT)',
 };
 const FAST = { KeepaliveInterval: 1, KeepaliveLimit: 6 };
 const [WARNING, NOTE] = ['warning samba-gluster-timeout', 'note samba-unknown'];
@@ -92,6 +94,12 @@ for (const [name, wanted, site] of [
     WARNING,
     { options: optionsIn(pageBlock('sh gluster-settings')), tunables: FAST },
   ],
+  [
+    'the block with upcalls',
+    WARNING,
+    { options: { ...optionsIn(pageBlock('sh gluster-settings')), [UPCALLS]: 'on' } },
+  ],
+  ['12 s with upcalls', '', { options: { [TIMEOUT]: 12, [IDLE]: 1, [INTERVAL]: 1, [UPCALLS]: 'on' } }],
   ['4 s alone in the fast profile', WARNING, { options: { [TIMEOUT]: 4 }, tunables: FAST }],
   ['4 s with a keepalive-time of 2', '', { options: { [TIMEOUT]: 4, [IDLE]: 2 }, tunables: FAST }],
 
@@ -144,6 +152,25 @@ test('the remedy names each volume and mount once, and does not restart a mount 
   assert.doesNotMatch(bound.commands.join(), /restart/);
 });
 
+test("under Pacemaker, the remedy does not use CTDB's unit", async () => {
+  const { commands } = await check({
+    ctdb: { conf: { ...healthyFacts().ctdb.conf, text: '# CTDB-RA: Auto-generated\n' } },
+  });
+  assert.deepEqual(commands, pageBlock('sh gluster-settings').trim().split('\n').slice(2));
+});
+
+test('the remedy turns write-behind off before it shortens a timeout, unless smbd syncs each write', async () => {
+  const firstFor = async (isSynced) => {
+    const share = shareOn('vol');
+    const { commands } = await check({
+      shares: [{ ...share, isSynced, client: { ...share.client, hasWriteBehind: true } }],
+    });
+    return optionsIn(commands[0]);
+  };
+  assert.deepEqual(await firstFor(false), { 'performance.write-behind': 'off' });
+  assert.deepEqual(await firstFor(true), { [TIMEOUT]: '20' });
+});
+
 test('gluster is asked once for a volume, and for no other once it has hung', async () => {
   const volumesAsked = async (answer) => {
     const asked = [];
@@ -157,10 +184,10 @@ test('gluster is asked once for a volume, and for no other once it has hung', as
 
 test('with the values for any give-up time from 5 s on, the bricks are at least 1 s ahead', () => {
   for (let limitMs = 5_000; limitMs <= 120_000; limitMs += 100)
-    assert.ok(
-      brickWaitMs({ timeouts: brickTimeoutsFor(limitMs), hasKeepalive: true }) <= limitMs - 1_000,
-      `${limitMs} ms`,
-    );
+    for (const hasUpcalls of [false, true]) {
+      const bricks = { timeouts: brickTimeoutsFor(limitMs, hasUpcalls), hasKeepalive: true, hasUpcalls };
+      assert.ok(brickWaitMs(bricks) <= limitMs - 1_000, `${limitMs} ms`);
+    }
 });
 
 test("Tuning's table has the values for the keepalive of each profile", () => {
@@ -174,6 +201,10 @@ test("Tuning's table has the values for the keepalive of each profile", () => {
     (intervalS, nth) => intervalS * rowOf('`KeepaliveLimit`')[nth],
   );
   assert.deepEqual(rowOf('*CTDB gives a node up after*'), limitsS);
+  assert.deepEqual(
+    rowOf(`the same with \`${UPCALLS}\``),
+    limitsS.map((limitS) => brickTimeoutsFor(limitS * 1_000, true)[TIMEOUT]),
+  );
   const block = optionsIn(pageBlock('sh gluster-settings'));
   for (const [nth, limitS] of limitsS.entries())
     assert.deepEqual(brickTimeoutsFor(limitS * 1_000), {
