@@ -220,16 +220,19 @@ void describe('the fence', { concurrency: 4 }, () => {
   for (const [name, { ends = 'exec tail -f /dev/null', ctdb = 'cat' }, failure] of [
     ['whose connections it has seen, or seen destroyed', {}, undefined],
     ['although one has no route, and says so', { ctdb: "cat; echo 'no route' >&2; return 1" }, /no route/],
-    ['although ss -E fails, and says so', { ends: "echo 'overrun' >&2; return 1" }, /overrun/],
+    ['although ss -E fails, and says so', { ends: "echo 'overrun' >&2; exit 1" }, /overrun/],
   ])
     test(`tickles the clients in each round ${name}`, async () => {
       await using base = await HelperBase.make({});
+      const bin = await base.script(
+        'ss',
+        `[ "$1" = -EHtn ] || exec echo 'ESTAB 0 0 10.99.0.7:445 10.99.1.1:50000'
+        printf 'UNCONN 0 0 [fd00:99::7]:445 %s\\n' '[fd00:99::1]:50001' '[fd00:99::1]:*'
+        touch ${base.base}/listed; ${ends}`,
+      );
+      // Like that of uutils, this stdbuf does not replace itself with its program.
       const programs = `
-        ss() { echo 'ESTAB 0 0 10.99.0.7:445 10.99.1.1:50000'; }; ip() { :; }; ctdb() { ${ctdb}; }
-        stdbuf() {
-          printf 'UNCONN 0 0 [fd00:99::7]:445 %s\\n' '[fd00:99::1]:50001' '[fd00:99::1]:*'
-          touch ${base.base}/listed; ${ends}
-        }
+        PATH=${bin}:$PATH; ip() { :; }; ctdb() { ${ctdb}; }; stdbuf() { shift; "$@"; return; }
         sleep() { [ "$1" != 2 ] || { until [ -e ${base.base}/listed ]; do :; done; command sleep 2; }; }`;
       let result;
       const said = await tickleClients(PUBLIC_ADDRESSES, async (shell, [option, script, ...rest]) => {

@@ -5,6 +5,10 @@
  */
 import type { RunCommand } from '../../base/command.ts';
 
+// Runs `ss -E` until the end of its input, and fails if that has ended before. It has to send the signal itself, because the
+// stdbuf of uutils stays the parent of its program, and passes none on.
+const WATCHER_SCRIPT = 'ss -EHtn "$1" & read -r _; { kill $!; wait $!; } 2>/dev/null; [ $? = 143 ]';
+
 // CTDB's release ends this side of each connection, so they are listed again and again until the addresses are gone: for 10 s at
 // most. One can begin and end between two listings. `ss -E` names it when it is destroyed, which is only after smbd has gone on
 // and accepted it. That second list is tickled apart from the first, so it can neither delay nor spoil it. It can have peers
@@ -14,20 +18,15 @@ import type { RunCommand } from '../../base/command.ts';
 // the receiver first, and that of CTDB 4.13 takes no brackets. It fails if one client has no route, but has tickled the others
 // then. So the rounds go on, and only a failure of the last is reported.
 const TICKLE_SCRIPT = `
+watcher=$1
+shift
 filter=$(printf ' or src [%s]' "$@")
 questions=$(printf 'address show to %s\\n' "$@")
 is_left() { echo "$questions" | ip -oneline -force -batch - | grep -q .; }
 until_gone() { for _ in $(seq 100); do { "$1" && is_left; } || break; sleep 0.1; done; }
 list() { ss -Htn state connected exclude time-wait "\${filter# or }"; }
 list_living() { until_gone list; list; }
-list_destroyed() {
-  stdbuf -oL ss -EHtn "\${filter# or }" &
-  until_gone true
-  sleep 2
-  kill $! 2>/dev/null
-  wait $! 2>/dev/null
-  [ $? = 143 ]
-}
+list_destroyed() { { until_gone true; sleep 2; } | stdbuf -oL sh -c "$watcher" sh "\${filter# or }"; }
 tickle() {
   listed=$("$1")
   status=$?
@@ -46,7 +45,7 @@ export async function tickleClients(
   addresses: readonly string[],
   run: RunCommand,
 ): Promise<string | undefined> {
-  const outcome = await run('sh', ['-c', TICKLE_SCRIPT, 'sh', ...addresses], TIMEOUT_MS);
+  const outcome = await run('sh', ['-c', TICKLE_SCRIPT, 'sh', WATCHER_SCRIPT, ...addresses], TIMEOUT_MS);
   if (outcome.kind !== 'exited') return outcome.kind;
   return outcome.code === 0 ? undefined : outcome.stderr.trim();
 }
