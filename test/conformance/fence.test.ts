@@ -148,6 +148,23 @@ void describe('the fence', { concurrency: 4 }, () => {
     assert.deepEqual([await readFile(file, 'utf8'), isRunning(ceph)], ['acknowledged', true]);
   });
 
+  test('kills a session of libgfapi also if it cannot be read during its grace', async ({ mock }) => {
+    await using ctdbd = await FakeCtdbd.start({});
+    const file = `${ctdbd.base.base}/storage`;
+    const session = await ctdbd.startCachingSession(file, true, 'libgfapi');
+    const sessions = new Sessions(ctdbd.process.pid, assert.fail);
+    assert.equal(sessions.end(false), 'caching');
+    const { readFileSync } = fs;
+    const reading = mock.method(fs, 'readFileSync', (path, ...rest) =>
+      path === `/proc/${session}/stat` ? assert.fail('too many open files') : readFileSync(path, ...rest),
+    );
+    syncBuiltinESMExports();
+    await sessions.untilGraceIsOver();
+    reading.mock.restore();
+    syncBuiltinESMExports();
+    await ctdbd.until('the session is killed', () => !isRunning(session));
+  });
+
   // In each case, nothing else would ever kill it.
   for (const [name, isSuspended, victimsOf] of [
     ['ctdbd during its grace', false, (ctdbd) => [ctdbd.process.pid]],
