@@ -4,7 +4,7 @@
  * that is left: it waits until it has seen the holder renew.
  */
 import { sleepUntil } from '../../base/clock.ts';
-import { EtcdError } from '../../base/errors.ts';
+import { EtcdError, withEndpoint } from '../../base/errors.ts';
 import { say } from '../../cli/layout.ts';
 import type { Send } from '../../cluster/hedged-call.ts';
 import type { AdminMember } from '../../etcd/admin.ts';
@@ -53,7 +53,7 @@ export async function waitToDelete(
     return { lease, answeredAtMs, ...(await ask((member, call) => member.readDirectory(directory, call))) };
   };
 
-  let said: 'waiting' | 'overdue' | undefined;
+  let said: 'waiting' | 'overdue' | 'failing' | undefined;
   let raftTerm: bigint | undefined;
   /** The lease was last restarted before this instant, as far as is known in this raft term. */
   let restartedByMs: number | undefined;
@@ -65,6 +65,9 @@ export async function waitToDelete(
     if (interrupted.aborted) return 'interrupted';
     if (reading instanceof EtcdError) {
       if (clock.now() - heardAtMs > record.ttlMs) throw reading;
+      if (said !== 'failing')
+        say(out, `Cannot read the lease, and trying again: ${withEndpoint(reading).message}`);
+      said = 'failing';
       // The holder may have been without etcd too.
       [restartedByMs, renewals, wanted] = [undefined, 0, 2];
       await sleepUntil(clock, clock.now() + POLL_MS, interrupted);
@@ -97,7 +100,7 @@ export async function waitToDelete(
         out,
         `The lease is overdue: the holder may be cut off from etcd, and still claim the lock. Waiting until the lease is renewed, or expires in about ${Math.max(0, lease.remainingMs) / 1_000 + 1} s`,
       );
-    } else if (said === undefined) {
+    } else if (said === undefined || said === 'failing') {
       said = 'waiting';
       say(out, 'Waiting for a renewal of the lease, which shows that the holder reaches etcd');
     }
