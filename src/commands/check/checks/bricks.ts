@@ -62,7 +62,7 @@ function remedyFor(late: readonly LateShare[], limitMs: number, { ctdb }: Facts)
     needsReboot
       ? 'reboot one node after the other, each when all are OK and the volume has healed'
       : [
-          'run this on one node after the other, each when all are OK:',
+          'with each mount in /etc/fstab, run this on one node after the other, each when all are OK:',
           paste(`systemctl stop ctdb && systemctl restart ${[...points].join(' ')} && systemctl start ctdb`),
         ],
   ];
