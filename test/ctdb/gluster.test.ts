@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { pageBlock } from '../support/page-blocks.ts';
 import {
   DISPERSED,
-  manualSettings,
   onGluster,
   playOnOther,
   powerOff,
@@ -32,7 +31,12 @@ const CACHES = {
 };
 
 const losesStorage = (trial) => ({
-  ...followerIsCutOff(trial, 'nodes', 'etcd'),
+  ...followerIsCutOff(
+    trial,
+    'nodes',
+    'etcd',
+    ...trial.ctdb.storage.servers.filter((one) => !trial.ctdb.nodes.includes(one)),
+  ),
   // After a shorter cut, Gluster's client would still write its cache back.
   lasts: async () => {
     await trial.untilTakenOver([trial.other]);
@@ -42,6 +46,13 @@ const losesStorage = (trial) => ({
     await trial.witnesses.until("the follower's sessions end", hasEnded, 90_000);
   },
 });
+
+const keepsRecords =
+  ({ volumeOf }) =>
+  async (trial, play) => {
+    await serveVolume(trial.ctdb, { ...volumeOf(trial), settings: settingsOf('fast') });
+    await playOnOther(trial, play, losesStorage(trial));
+  };
 
 const MISTAKES = {
   'each node mounts from its own address': {
@@ -61,7 +72,7 @@ async function proveOpenFile({ clientMachine, publicAddresses: [address] }) {
   return stdout.match(/NT_STATUS_\w+/g) ?? [];
 }
 
-stage('on GlusterFS', onGluster('bookworm'), (scene) => {
+stage('on GlusterFS', { ...onGluster('bookworm'), profile: 'fast' }, (scene) => {
   scene("the guide's proof of an open file passes", async ({ ctdb }) => {
     await serveVolume(ctdb);
     assert.deepEqual(await proveOpenFile(ctdb), Array(2).fill('NT_STATUS_SHARING_VIOLATION'));
@@ -74,30 +85,36 @@ stage('on GlusterFS', onGluster('bookworm'), (scene) => {
       assert.deepEqual(await proveOpenFile(ctdb), ['NT_STATUS_NO_SUCH_FILE']);
     });
 
-  for (const [name, { setting, volumeOf }] of Object.entries(CACHES)) {
-    const when = `when a follower loses nodes and storage, ${name}`;
+  for (const [name, cache] of Object.entries(CACHES))
+    scene(`no record is lost when a follower loses the nodes and their bricks, ${name}`, keepsRecords(cache));
+});
 
-    scene(`no record is lost ${when}`, async (trial, play) => {
-      await serveVolume(trial.ctdb, volumeOf(trial));
-      await playOnOther(trial, play, losesStorage(trial));
-    });
+// With a brick on the node that is cut off, its cached writes often survive. Here the loss is certain.
+stage(
+  'with all bricks on another machine',
+  { ...onGluster('bookworm', { isApart: true }), profile: 'fast' },
+  (scene) => {
+    for (const [name, cache] of Object.entries(CACHES)) {
+      const when = `when a follower loses nodes and storage, ${name}`;
 
-    scene(`records are lost with the default of ${setting} ${when}`, async (trial, play) => {
-      const losesRecords = async () => {
-        await serveVolume(trial.ctdb, { ...volumeOf(trial), settings: manualSettings(setting) });
+      scene(`no record is lost ${when}`, keepsRecords(cache));
+
+      scene(`records are lost with the default of ${cache.setting} ${when}`, async (trial, play) => {
+        await serveVolume(trial.ctdb, {
+          ...cache.volumeOf(trial),
+          settings: settingsOf('fast', cache.setting),
+        });
         // A rival would wait for the lost node's eager locks as long as a client waits at all.
         const outcomes = await playOnOther(trial, play, {
           ...losesStorage(trial),
           hasRivals: false,
           tolerated: ['records lost'],
         });
-        return outcomes.some(({ lost }) => lost > 0);
-      };
-      // The loss is Gluster's, and not certain: with write-behind, about one such cut in five keeps all records.
-      for (let cuts = 1; !(await losesRecords()); cuts += 1) assert.ok(cuts < 5, 'no cut has lost a record');
-    });
-  }
-});
+        assert.ok(outcomes.some(({ lost }) => lost > 0));
+      });
+    }
+  },
+);
 
 const longestPauseMs = ({ records }) =>
   Math.max(...records.slice(1).map(({ atMs }, nth) => atMs - records[nth].atMs));

@@ -81,8 +81,8 @@ export const manualSettings = (...without) =>
     .filter((line) => !without.some((name) => line.split(' ').includes(name)));
 
 /** The same for one of the timing profiles that `join` writes. */
-export const settingsOf = (profile) => [
-  ...manualSettings(),
+export const settingsOf = (profile, ...without) => [
+  ...manualSettings(...without),
   ...(profile === 'fast' ? [pageBlock('sh gluster-fast')] : []),
 ];
 
