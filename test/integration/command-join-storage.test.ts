@@ -21,6 +21,7 @@ const [ON, OFF, BROKEN] = [`echo ${CLIENT} on`, `echo ${CLIENT}`, 'exit 2'].map(
 
 const GLUSTER = `touch /run/asked /run/pool-asked
   case $2 in info) echo Brick1: fs1:/brick ;; get) printf '%s 1\\n' server.keepalive-time server.keepalive-interval
+    echo features.cache-invalidation off
     echo network.ping-timeout 20; echo server.tcp-user-timeout $(cat /run/timeout) ;; esac`;
 
 async function nodeOnGluster(list = ROLES['with CTDB and a member']) {

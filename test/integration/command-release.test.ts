@@ -89,7 +89,7 @@ void describe('release, on three members', () => {
     await waitFor('it asks', () => proxy.relayed.toServer > 0);
     command.kill('SIGINT');
     proxy.resume();
-    assert.deepEqual(await once(command, 'exit'), [2, null]);
+    assert.deepEqual(await once(command, 'exit'), [1, null]);
     assert.equal((await cluster.keys(bench.directory)).length, 1);
     await holder.release();
   });
