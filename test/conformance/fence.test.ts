@@ -320,6 +320,25 @@ void describe('the fence', { concurrency: 4 }, () => {
     await ctdbd.until('the rest goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
   });
 
+  test('kills a suspended session also if it cannot be read any more', async ({ mock }) => {
+    await using ctdbd = await FakeCtdbd.start({});
+    const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+    const sessions = new Sessions(ctdbd.process.pid, assert.fail);
+    sessions.suspend();
+    // Nothing else runs in this process until it is restored.
+    const { readFileSync } = fs;
+    const reading = mock.method(fs, 'readFileSync', (path, ...rest) =>
+      path === `/proc/${smbd.session}/stat`
+        ? assert.fail('too many open files')
+        : readFileSync(path, ...rest),
+    );
+    syncBuiltinESMExports();
+    sessions.end(false);
+    reading.mock.restore();
+    syncBuiltinESMExports();
+    await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
+  });
+
   test('keeps the sessions suspended while it cannot find them', async ({ mock }) => {
     await using ctdbd = await FakeCtdbd.start({});
     const smbd = await ctdbd.startSmbd(undefined, { detached: true });

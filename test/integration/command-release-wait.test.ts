@@ -200,6 +200,10 @@ void describe('release never makes two claims [real time]', () => {
       // The command gives etcd a whole TTL, in which the lease expires.
       if (expected === 1) assert.deepEqual(await cluster.keys(scene.bench.directory), before);
       else
-        assert.equal(output.split(way.endpoint).length - 1, 2, 'the failure is told at once, and at the end');
+        assert.equal(
+          output.split(way.endpoint).length - 1,
+          2,
+          'the failure is told when it begins, and at the end',
+        );
     });
 });
