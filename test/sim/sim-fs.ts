@@ -66,6 +66,10 @@ export function lstatSync(path) {
   throw new Error(`ENOENT: ${path}`);
 }
 
+export function writeSync(fd) {
+  throw new Error(`EBADF: ${fd}`);
+}
+
 export function hostname() {
   return runningProcess().machine.name;
 }
