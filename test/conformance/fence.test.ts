@@ -339,6 +339,24 @@ void describe('the fence', { concurrency: 4 }, () => {
     await ctdbd.until('smbd goes on', () => !isRunning(smbd.session) && suspended(smbd).length === 0);
   });
 
+  test('kills a session that was told to exit, also if no search finds it any more', async ({ mock }) => {
+    await using ctdbd = await FakeCtdbd.start({});
+    const session = await ctdbd.startCachingSession(`${ctdbd.base.base}/written`, true);
+    const sessions = new Sessions(ctdbd.process.pid, () => {});
+    sessions.suspend();
+    assert.equal(sessions.end(false), 'caching');
+    // Nothing else runs in this process until they are restored.
+    const readings = ['readdirSync', 'readFileSync'].map((name) =>
+      mock.method(fs, name, () => assert.fail('too many open files')),
+    );
+    syncBuiltinESMExports();
+    const left = [sessions.end(false), sessions.end(true)];
+    for (const reading of readings) reading.mock.restore();
+    syncBuiltinESMExports();
+    assert.deepEqual(left, ['caching', 'none']);
+    await ctdbd.until('it is killed', () => !isRunning(session));
+  });
+
   test('keeps the sessions suspended while it cannot find them', async ({ mock }) => {
     await using ctdbd = await FakeCtdbd.start({});
     const smbd = await ctdbd.startSmbd(undefined, { detached: true });
