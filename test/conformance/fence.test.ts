@@ -165,6 +165,34 @@ void describe('the fence', { concurrency: 4 }, () => {
     await ctdbd.until('the session is killed', () => !isRunning(session));
   });
 
+  for (const [library, isSeenFirst, isSpared] of [
+    ['libgfapi', false, false],
+    ['libgfapi', true, false],
+    ['libcephfs', true, true],
+  ])
+    test(`${isSpared ? 'spares' : 'kills'} a session of ${library} whose threads can ${isSeenFirst ? 'no longer' : 'never'} be read`, async ({
+      mock,
+    }) => {
+      await using ctdbd = await FakeCtdbd.start({});
+      const session = await ctdbd.startCachingSession('/dev/null', true, library);
+      const failures = [];
+      const sessions = new Sessions(ctdbd.process.pid, (what) => failures.push(what));
+      if (isSeenFirst) sessions.suspend();
+      // Nothing else runs in this process until it is restored.
+      const { readdirSync } = fs;
+      const listing = mock.method(fs, 'readdirSync', (path) =>
+        path === `/proc/${session}/task` ? assert.fail('too many open files') : readdirSync(path),
+      );
+      syncBuiltinESMExports();
+      const left = sessions.end(false);
+      listing.mock.restore();
+      syncBuiltinESMExports();
+      assert.deepEqual([left, failures.length], ['caching', 1]);
+      await sessions.untilGraceIsOver();
+      if (isSpared) assert.equal(sessions.end(false), 'caching');
+      else await ctdbd.until('the session is killed', () => !isRunning(session));
+    });
+
   // In each case, nothing else would ever kill it.
   for (const [name, isSuspended, victimsOf] of [
     ['ctdbd during its grace', false, (ctdbd) => [ctdbd.process.pid]],
