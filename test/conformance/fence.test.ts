@@ -165,34 +165,6 @@ void describe('the fence', { concurrency: 4 }, () => {
     await ctdbd.until('the session is killed', () => !isRunning(session));
   });
 
-  for (const [library, isSeenFirst, isSpared] of [
-    ['libgfapi', false, false],
-    ['libgfapi', true, false],
-    ['libcephfs', true, true],
-  ])
-    test(`${isSpared ? 'spares' : 'kills'} a session of ${library} whose threads can ${isSeenFirst ? 'no longer' : 'never'} be read`, async ({
-      mock,
-    }) => {
-      await using ctdbd = await FakeCtdbd.start({});
-      const session = await ctdbd.startCachingSession('/dev/null', true, library);
-      const failures = [];
-      const sessions = new Sessions(ctdbd.process.pid, (what) => failures.push(what));
-      if (isSeenFirst) sessions.suspend();
-      // Nothing else runs in this process until it is restored.
-      const { readdirSync } = fs;
-      const listing = mock.method(fs, 'readdirSync', (path) =>
-        path === `/proc/${session}/task` ? assert.fail('too many open files') : readdirSync(path),
-      );
-      syncBuiltinESMExports();
-      const left = sessions.end(false);
-      listing.mock.restore();
-      syncBuiltinESMExports();
-      assert.deepEqual([left, failures.length], ['caching', 1]);
-      await sessions.untilGraceIsOver();
-      if (isSpared) assert.equal(sessions.end(false), 'caching');
-      else await ctdbd.until('the session is killed', () => !isRunning(session));
-    });
-
   // In each case, nothing else would ever kill it.
   for (const [name, isSuspended, victimsOf] of [
     ['ctdbd during its grace', false, (ctdbd) => [ctdbd.process.pid]],
@@ -597,4 +569,42 @@ void describe('the fence', { concurrency: 4 }, () => {
     command.client.send('all', { kind: 'handover', from: 0, to: [1] });
     await ctdbd.until('it is logged', () => ctdbd.lines('info-handover').length === 1);
   });
+});
+
+// One at a time, because each replaces functions of this process for seconds.
+void describe("a fence that cannot read a session's threads", () => {
+  for (const [name, library, { seen = [], failures = Infinity }, signals] of [
+    ['kills a session of libgfapi', 'libgfapi', {}, ['SIGKILL']],
+    [
+      'kills a session of libgfapi beside one of Ceph',
+      'libgfapi',
+      { seen: ['libcephfs', 'libgfapi'] },
+      ['SIGKILL'],
+    ],
+    ['spares a session on a node with only Ceph', 'libcephfs', { seen: ['libcephfs'] }, []],
+    ['spares a session of libcephfs that shows later', 'libcephfs', { failures: 1 }, []],
+  ])
+    test(name, async ({ mock }) => {
+      await using ctdbd = await FakeCtdbd.start({});
+      const errors = [];
+      const sessions = new Sessions(ctdbd.process.pid, (what) => errors.push(what));
+      for (const one of seen) await ctdbd.startCachingSession('/dev/null', true, one);
+      sessions.end(false);
+      const session = await ctdbd.startCachingSession('/dev/null', true, library);
+      const { readdirSync } = fs;
+      mock.method(fs, 'readdirSync', (path, ...rest) =>
+        path === `/proc/${session}/task` && errors.length < failures
+          ? assert.fail('too many open files')
+          : readdirSync(path, ...rest),
+      );
+      syncBuiltinESMExports();
+      const kill = mock.method(process, 'kill');
+      assert.equal(sessions.end(false), 'caching');
+      await sessions.untilGraceIsOver();
+      const sent = kill.mock.calls.flatMap(({ arguments: [pid, signal] }) => (pid === session ? signal : []));
+      mock.restoreAll();
+      syncBuiltinESMExports();
+      assert.notEqual(errors.length, 0);
+      assert.deepEqual(sent, ['SIGTERM', 'SIGCONT', ...signals]);
+    });
 });
