@@ -608,3 +608,28 @@ void describe("a fence that cannot read a session's threads", () => {
       assert.deepEqual(sent, ['SIGTERM', 'SIGCONT', ...signals]);
     });
 });
+
+for (const nth of [1, 2])
+  test(`a guard ends a session that its search ${nth} cannot read`, async ({ mock }) => {
+    await using ctdbd = await FakeCtdbd.start({});
+    const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+    process.kill(-smbd.listener, 'SIGSTOP');
+    await ctdbd.until('it is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
+    const { readFileSync } = fs;
+    let readings = 0;
+    mock.method(fs, 'readFileSync', (path, ...rest) =>
+      path === `/proc/${smbd.session}/stat` && (readings += 1) === nth
+        ? assert.fail('out of memory')
+        : readFileSync(path, ...rest),
+    );
+    syncBuiltinESMExports();
+    new Sessions(undefined, assert.fail).endSuspensionOf([{ pid: smbd.listener, groupId: smbd.listener }]);
+    mock.restoreAll();
+    syncBuiltinESMExports();
+    await ctdbd.until(
+      'smbd goes on without it',
+      () => !isRunning(smbd.session) && suspended(smbd).length === 0,
+    );
+    assert.ok(readings >= nth);
+    assert.deepEqual(alive(smbd), ['listener', 'notifyd']);
+  });
