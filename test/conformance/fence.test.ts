@@ -609,27 +609,47 @@ void describe("a fence that cannot read a session's threads", () => {
     });
 });
 
-for (const nth of [1, 2])
-  test(`a guard ends a session that its search ${nth} cannot read`, async ({ mock }) => {
-    await using ctdbd = await FakeCtdbd.start({});
-    const smbd = await ctdbd.startSmbd(undefined, { detached: true });
-    process.kill(-smbd.listener, 'SIGSTOP');
-    await ctdbd.until('it is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
-    const { readFileSync } = fs;
-    let readings = 0;
-    mock.method(fs, 'readFileSync', (path, ...rest) =>
-      path === `/proc/${smbd.session}/stat` && (readings += 1) === nth
-        ? assert.fail('out of memory')
-        : readFileSync(path, ...rest),
-    );
-    syncBuiltinESMExports();
-    new Sessions(undefined, assert.fail).endSuspensionOf([{ pid: smbd.listener, groupId: smbd.listener }]);
-    mock.restoreAll();
-    syncBuiltinESMExports();
-    await ctdbd.until(
-      'smbd goes on without it',
-      () => !isRunning(smbd.session) && suspended(smbd).length === 0,
-    );
-    assert.ok(readings >= nth);
-    assert.deepEqual(alive(smbd), ['listener', 'notifyd']);
+const READINGS = {
+  "the session's stat": ({ session }) => ['readFileSync', `/proc/${session}/stat`],
+  "the listener's stat": ({ listener }) => ['readFileSync', `/proc/${listener}/stat`],
+  'the list of processes': () => ['readdirSync', '/proc'],
+};
+
+// The listener runs if it is a shell's job, or if the fence has died just after its SIGCONT.
+for (const [what, listener] of [
+  ["the session's stat", 'suspended'],
+  ["the listener's stat", 'suspended'],
+  ['the list of processes', 'suspended'],
+  ['the list of processes', 'running'],
+])
+  test(`a guard ends just the session of a ${listener} listener, whichever reading of ${what} fails`, async ({
+    mock,
+  }) => {
+    for (let nth = 1, hasFailed = true; hasFailed; nth += 1) {
+      await using ctdbd = await FakeCtdbd.start({});
+      const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+      if (listener === 'suspended') {
+        process.kill(-smbd.listener, 'SIGSTOP');
+        await ctdbd.until('it is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
+      }
+      const [method, failing] = READINGS[what](smbd);
+      const read = fs[method];
+      let readings = 0;
+      mock.method(fs, method, (path, ...rest) =>
+        path === failing && (readings += 1) === nth ? assert.fail('out of memory') : read(path, ...rest),
+      );
+      syncBuiltinESMExports();
+      const listeners = [{ pid: smbd.listener, groupId: smbd.listener }];
+      const left = new Sessions(undefined, () => undefined).endSuspensionOf(listeners);
+      mock.restoreAll();
+      syncBuiltinESMExports();
+      assert.notEqual(readings, 0);
+      assert.equal(left, 'none', `reading ${nth}`);
+      await ctdbd.until(
+        `smbd goes on without it, after reading ${nth}`,
+        () => !isRunning(smbd.session) && suspended(smbd).length === 0,
+      );
+      assert.deepEqual(alive(smbd), ['listener', 'notifyd'], `reading ${nth}`);
+      hasFailed = readings >= nth;
+    }
   });
