@@ -615,41 +615,50 @@ const READINGS = {
   'the list of processes': () => ['readdirSync', '/proc'],
 };
 
+/** Does a guard's work for a new smbd. `fails` says whether the nth reading of `what` fails. */
+async function endSuspension(ctdbd, mock, listener, what, fails) {
+  const smbd = await ctdbd.startSmbd(undefined, { detached: true });
+  if (listener === 'suspended') {
+    process.kill(-smbd.listener, 'SIGSTOP');
+    await ctdbd.until('it is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
+  }
+  const [method, failing] = READINGS[what](smbd);
+  const read = fs[method];
+  let readings = 0;
+  mock.method(fs, method, (path, ...rest) =>
+    path === failing && fails((readings += 1)) ? assert.fail('out of memory') : read(path, ...rest),
+  );
+  syncBuiltinESMExports();
+  const listeners = [{ pid: smbd.listener, groupId: smbd.listener }];
+  const left = new Sessions(undefined, () => undefined).endSuspensionOf(listeners);
+  mock.restoreAll();
+  syncBuiltinESMExports();
+  assert.notEqual(readings, 0);
+  return { smbd, left, readings };
+}
+
 // The listener runs if it is a shell's job, or if the fence has died just after its SIGCONT.
-for (const [what, listener] of [
-  ["the session's stat", 'suspended'],
-  ["the listener's stat", 'suspended'],
-  ['the list of processes', 'suspended'],
-  ['the list of processes', 'running'],
-])
-  test(`a guard ends just the session of a ${listener} listener, whichever reading of ${what} fails`, async ({
-    mock,
-  }) => {
-    for (let nth = 1, hasFailed = true; hasFailed; nth += 1) {
-      await using ctdbd = await FakeCtdbd.start({});
-      const smbd = await ctdbd.startSmbd(undefined, { detached: true });
-      if (listener === 'suspended') {
-        process.kill(-smbd.listener, 'SIGSTOP');
-        await ctdbd.until('it is suspended', () => suspended(smbd).length === ALL_OF_SMBD.length);
+for (const listener of ['suspended', 'running'])
+  for (const what of Object.keys(READINGS))
+    test(`a guard ends just the session of a ${listener} listener, whichever reading of ${what} fails`, async ({
+      mock,
+    }) => {
+      for (let nth = 1, hasFailed = true; hasFailed; nth += 1) {
+        await using ctdbd = await FakeCtdbd.start({});
+        const { smbd, left, readings } = await endSuspension(ctdbd, mock, listener, what, (n) => n === nth);
+        assert.equal(left, 'none', `reading ${nth}`);
+        await ctdbd.until(
+          `smbd goes on without it, after reading ${nth}`,
+          () => !isRunning(smbd.session) && suspended(smbd).length === 0,
+        );
+        assert.deepEqual(alive(smbd), ['listener', 'notifyd'], `reading ${nth}`);
+        hasFailed = readings >= nth;
       }
-      const [method, failing] = READINGS[what](smbd);
-      const read = fs[method];
-      let readings = 0;
-      mock.method(fs, method, (path, ...rest) =>
-        path === failing && (readings += 1) === nth ? assert.fail('out of memory') : read(path, ...rest),
-      );
-      syncBuiltinESMExports();
-      const listeners = [{ pid: smbd.listener, groupId: smbd.listener }];
-      const left = new Sessions(undefined, () => undefined).endSuspensionOf(listeners);
-      mock.restoreAll();
-      syncBuiltinESMExports();
-      assert.notEqual(readings, 0);
-      assert.equal(left, 'none', `reading ${nth}`);
-      await ctdbd.until(
-        `smbd goes on without it, after reading ${nth}`,
-        () => !isRunning(smbd.session) && suspended(smbd).length === 0,
-      );
-      assert.deepEqual(alive(smbd), ['listener', 'notifyd'], `reading ${nth}`);
-      hasFailed = readings >= nth;
-    }
-  });
+    });
+
+test('a guard that cannot list the processes leaves smbd suspended', async ({ mock }) => {
+  await using ctdbd = await FakeCtdbd.start({});
+  const { smbd, left } = await endSuspension(ctdbd, mock, 'suspended', 'the list of processes', () => true);
+  assert.equal(left, 'unknown');
+  assert.deepEqual(suspended(smbd), ALL_OF_SMBD);
+});
